@@ -95,6 +95,7 @@ public final class BackupCost {
         }
     }
 
+    /** Runs one round, and returns one value for each of the {@link #COLUMNS}. */
     private double[] round(BackupMethod method) throws InterruptedException, IOException {
         Path folder = primary.directory().resolve("backup");
         ServerCounters primaryBefore = ServerCounters.of(primary);

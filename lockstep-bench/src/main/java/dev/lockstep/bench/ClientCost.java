@@ -15,7 +15,10 @@ import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/** Compares with plain Lettuce what reads through {@code primary()} cost the server, and what an idle client costs its process. */
+/**
+ * Benchmarks Lockstep's client against plain Lettuce: the server time that a read from the primary costs, and the CPU time of an idle
+ * client process.
+ */
 public final class ClientCost {
 
     private static final List<Options.Spec> OPTIONS = List.of(
@@ -34,15 +37,16 @@ public final class ClientCost {
 
     static void run(PrintStream out, String... arguments) throws IOException, InterruptedException {
         Options options = Options.parse(ClientCost.class, OPTIONS, arguments);
+        // A Sentinel group with 2 replicas, and a cluster of 3 shards with 1 replica each.
         try (LocalDeployment sentinel = new Servers(0, 2).start();
                 LocalDeployment cluster = new Servers(3, 1).start()) {
             out.println(sentinel.serverVersion() + ".\n\n| | Lockstep | Lettuce | Ratio |\n|---|---|---|---|");
             measureReads(sentinel, options.number("--reads"), options.number("--rounds"), out);
-            idleSeconds(List.of(sentinel, cluster), options.number("--idle"), options.number("--count"), out);
+            measureIdleCpu(List.of(sentinel, cluster), options.number("--idle"), options.number("--count"), out);
         }
     }
 
-    /** For each read: the INFO commands, and the microseconds in GET and INFO. */
+    /** The server's average cost per read: INFO calls, and microseconds spent in GET and INFO. */
     private record Cost(double infos, double micros) {}
 
     private static void measureReads(LocalDeployment redis, int reads, int rounds, PrintStream out) {
@@ -55,7 +59,8 @@ public final class ClientCost {
             for (int round = 0; round < rounds; round++) {
                 lettuceCosts[round] =
                         measure(primary, reads, () -> lettuce.sync().get("key"));
-                // Open only for its own turn, since its polls would count for Lettuce too.
+                // Lockstep is connected only during its own measurement, or its background INFO polls would count for
+                // Lettuce too.
                 try (Lockstep lockstep = Servers.connect(redis)) {
                     lockstep.primary().sync().get("key");
                     lockstepCosts[round] = measure(
@@ -94,7 +99,7 @@ public final class ClientCost {
     }
 
     /** All processes idle at the same time, each in a JVM with its default settings. */
-    private static void idleSeconds(
+    private static void measureIdleCpu(
             List<LocalDeployment> deployments, int idleSeconds, int measureSeconds, PrintStream out)
             throws IOException, InterruptedException {
         List<Process> processes = new ArrayList<>();

@@ -37,7 +37,7 @@ public final class CopyScale {
     private final Results results;
     private final String heapOption;
 
-    /** A live copy with its servers and its writer. */
+    /** A running {@code lockstep sync} process (the copier), with its source, its target and a load generator. */
     private final class Copy implements AutoCloseable {
         final LocalDeployment source;
         final LocalDeployment target;
@@ -64,19 +64,24 @@ public final class CopyScale {
             return resource;
         }
 
-        /** The microseconds of processor time that the copier and the target have spent on each write. */
+        /**
+         * Writes to the source, and waits until the target has caught up.
+         *
+         * @param perSecond the write rate; 0 for unlimited
+         * @return the CPU microseconds per write of the copier (index 0) and of the target (index 1)
+         */
         double[] write(int writes, int perSecond) throws IOException, InterruptedException {
             double copierCpuSeconds = sync.cpuSeconds();
-            double targetCpuSeconds = targetSeconds();
+            double targetCpuSeconds = totalTargetCpuSeconds();
             load.write(writes, perSecond);
             load.awaitCopied(sync);
             return new double[] {
                 (sync.cpuSeconds() - copierCpuSeconds) * 1e6 / writes,
-                (targetSeconds() - targetCpuSeconds) * 1e6 / writes
+                (totalTargetCpuSeconds() - targetCpuSeconds) * 1e6 / writes
             };
         }
 
-        private double targetSeconds() {
+        private double totalTargetCpuSeconds() {
             return target.dataNodes().stream()
                     .mapToDouble(node -> Servers.cpuSeconds(node.pid()))
                     .sum();
@@ -136,7 +141,7 @@ public final class CopyScale {
         return scale.results;
     }
 
-    /** The output buffer of a source must hold a round that is written faster than it is copied. */
+    /** Starts servers with unlimited replica output buffers, since a round may write faster than the copier reads. */
     private static LocalDeployment startServers(int shards) {
         // A short node timeout forms the cluster sooner. Afterwards it would only add gossip, and cause failures under
         // load.
@@ -151,6 +156,7 @@ public final class CopyScale {
         return servers;
     }
 
+    /** Scales a size by {@code --percent}, to at least 2. */
     private int scaled(int defaultValue) {
         return (int) Math.max(2, (long) defaultValue * options.number("--percent") / 100);
     }
@@ -195,7 +201,7 @@ public final class CopyScale {
         }
     }
 
-    /** Until the JVM has compiled what runs for each write and for each batch. */
+    /** Writes long enough for the JIT compiler to compile the copier's hot paths. */
     private void warmUp(Copy copy) throws IOException, InterruptedException {
         copy.write(scaled(20 * RATE), RATE);
     }
@@ -227,6 +233,7 @@ public final class CopyScale {
         }
     }
 
+    /** The percentage of all CPU time used by the busiest thread whose name contains {@code name}. */
     private static double largestShare(Map<String, Double> threads, String name) {
         double all = threads.values().stream().mapToDouble(Double::doubleValue).sum();
         return 100
@@ -269,7 +276,7 @@ public final class CopyScale {
         }
     }
 
-    /** One round, which fails if the copy does not go on. */
+    /** Pauses the target's writes while the source is written, then measures the copier's memory and its time to catch up. */
     private void measureStalledTarget() throws IOException, InterruptedException {
         Map<String, List<double[]>> rounds = new LinkedHashMap<>();
         for (int shards : List.of(scaled(100), scaled(20))) {

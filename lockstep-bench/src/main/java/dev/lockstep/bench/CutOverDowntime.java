@@ -61,6 +61,7 @@ public final class CutOverDowntime {
         Options options = Options.parse(CutOverDowntime.class, OPTIONS, arguments);
         try (LocalDeployment source = start(options);
                 LocalDeployment target = start(options)) {
+            // Without PSYNC, sync copies key by key.
             source.primary().command("ACL", "SETUSER", "default", "-psync", "-sync");
             out.printf(
                     Locale.ROOT,
@@ -83,6 +84,7 @@ public final class CutOverDowntime {
     }
 
     private static LocalDeployment start(Options options) {
+        // links(true) puts proxies before the server, and distance() makes them simulate a round-trip time.
         LocalDeployment server =
                 LocalRedis.standalone().links(true).config("appendonly", "no").start();
         server.distance(Duration.ofMillis(options.number("--distance")));
@@ -116,9 +118,10 @@ public final class CutOverDowntime {
         }
     }
 
+    /** Requests the cut-over from the running sync, as {@code lockstep cut-over} does. The API calls such a request an order. */
     private double cutOverByRequest(SyncSettings settings, Application application) throws InterruptedException {
         try (Sync sync = settings.start()) {
-            awaitLive(sync);
+            awaitCaughtUp(sync);
             sync.acceptOrders(Verify.between(from, to), CutOverListener.NONE);
             CutOverListener operator = new CutOverListener() {
                 @Override
@@ -131,9 +134,10 @@ public final class CutOverDowntime {
         }
     }
 
+    /** Stops sync and the application, then restarts sync to compare both sides and cut over. */
     private double cutOverByRestart(SyncSettings settings, Application application) throws InterruptedException {
         try (Sync sync = settings.start()) {
-            awaitLive(sync);
+            awaitCaughtUp(sync);
         }
         application.close();
         try (Sync sync = settings.writesStopped(true).start()) {
@@ -143,7 +147,7 @@ public final class CutOverDowntime {
         }
     }
 
-    private static void awaitLive(Sync sync) throws InterruptedException {
+    private static void awaitCaughtUp(Sync sync) throws InterruptedException {
         if (!sync.awaitInStep(CATCH_UP_TIMEOUT)) {
             throw new IllegalStateException("The copy did not become live: " + sync.progress());
         }

@@ -34,7 +34,9 @@ public final class CutOverPause {
             new Options.Spec("--shards", "of the target; 0 for a single server", 0, 0),
             new Options.Spec("--rate", "writes per second", 2_000, 1));
 
+    /** The number of kinds of keys that {@link MixedWrites} writes. */
     private static final int TYPES_WRITTEN = 6;
+
     private static final String FILL_SCRIPT =
             "for i = ARGV[1], ARGV[2] do redis.call('SET', 'key:' .. i, string.rep('x', 100)) end";
 
@@ -112,7 +114,8 @@ public final class CutOverPause {
         try (Sync sync = Sync.from(from).to(to).spool(spool).start()) {
             List<VerifyResult> results = new ArrayList<>();
             Proof live = Verify.between(from, to).liveProof(results::add);
-            // Wrapped in a lambda, the check compares every key during the pause.
+            // A Proof is the check that both sides are equal. cutOver runs a liveProof incrementally. The lambda hides
+            // that type, which forces a full comparison during the pause.
             CutOver result = sync.cutOver(Duration.ofSeconds(10), incremental ? live : () -> live.holds(), line -> {});
             if (!result.done()) {
                 throw new IllegalStateException("The cut-over was called off: " + results);

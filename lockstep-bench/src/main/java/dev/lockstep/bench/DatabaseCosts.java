@@ -21,9 +21,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Benchmarks hits, misses and writes of Lockstep's database-consistent caches against plain cache-aside.
+ * Benchmarks hits, misses and writes of Lockstep's database caches against plain cache-aside. A never-older cache returns no value older
+ * than the last commit; a soon-equal cache may briefly do so; a followed cache is invalidated from the database's log.
  *
- * <p>Prints a Markdown table for each operation and number of callers. The servers count the requests and statements per call.
+ * <p>Prints a Markdown table for each load. Loads 1 to 6 are hit, miss and write, each with 1 and 16 callers; 7 is one hot key; 8 is hits
+ * of a followed cache. The servers count the requests and statements per call.
  */
 public final class DatabaseCosts {
 
@@ -32,7 +34,7 @@ public final class DatabaseCosts {
     private static final int WRITES_PER_SECOND = 100;
 
     private static final List<Options.Spec> OPTIONS =
-            Options.rounds(9, 1_000, 3, new Options.Spec("--load", "only this load, from 1 to 8; 0 for all", 0, 0));
+            Options.roundSpecs(9, 1_000, 3, new Options.Spec("--load", "only this load, from 1 to 8; 0 for all", 0, 0));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("calls/s", 0, true),
@@ -49,7 +51,7 @@ public final class DatabaseCosts {
     private final LocalServer redis;
     private final Products products;
     private final Options options;
-    /** The highest id that any cache was asked for. */
+    /** The highest id requested so far. Each miss uses the next id, which no cache holds. */
     private final AtomicInteger lastMissId = new AtomicInteger(Products.ROWS);
 
     private DatabaseCosts(LocalServer redis, Products products, Options options) {

@@ -47,6 +47,8 @@ public final class DrillTotals {
                 .forEach(drill -> text.append(
                         " `%s` was %s.".formatted(drill.required("command").asString(), verdict(drill))));
         JsonNode first = drills.get(0);
+        // The JSON's fields show the kind of drill: "findings" for sync, "clients" for Redis clients, otherwise
+        // database caches.
         if (first.has("findings")) {
             appendCopies();
         } else {
@@ -88,7 +90,13 @@ public final class DrillTotals {
         appendRecoveryTimes(caches);
     }
 
-    /** Counts how often the writers of Lockstep's caches recovered within 2 s. No verdict checks that. */
+    /**
+     * Reports how often the writers of Lockstep's caches missed the 2 s recovery target after a database fault. A drill's verdict does not
+     * cover that.
+     *
+     * <p>A fault's JSON has {@code backMillis} (when each cache's writers recovered), {@code dueMillis} (their deadline; negative if none)
+     * and {@code alone} (whether no other fault overlapped).
+     */
     private void appendRecoveryTimes(Map<String, List<JsonNode>> caches) {
         List<JsonNode> faults = drills.stream()
                 .flatMap(drill -> drill.required("databaseFaults").valueStream())
@@ -147,7 +155,11 @@ public final class DrillTotals {
         return number(Math.round(100 * Ratios.median(rates.stream())));
     }
 
-    /** Starts a table with a column for each client or cache, and a row for each promise that it may have broken. */
+    /**
+     * Starts a table with a column for each client or cache, and a row for each guarantee (promise) that it may have violated.
+     *
+     * @return the results of each client or cache, by name
+     */
     private Map<String, List<JsonNode>> appendViolationTable(String field, String violationsField) {
         Map<String, List<JsonNode>> subjects = grouped(field, "name");
         appendHeader("", List.copyOf(subjects.keySet()));

@@ -8,7 +8,10 @@ import java.util.concurrent.TimeUnit;
 import org.HdrHistogram.ConcurrentHistogram;
 import org.HdrHistogram.Histogram;
 
-/** One round of one write method, which measures the throughput and the latency of its writes. */
+/**
+ * One round of the benchmark of writes that replicas must confirm. It measures the throughput and latency of one write method. A writer is
+ * a logical client with one write in flight; several writers may share a thread.
+ */
 final class DurableRound {
 
     private static final String VALUE = "v".repeat(100);
@@ -44,7 +47,7 @@ final class DurableRound {
         return new double[] {latencies.getTotalCount() * 1e9 / nanos, micros(50), micros(99)};
     }
 
-    /** Runs the writers of one thread. A writer starts its next write when its last one, the oldest in flight, has ended. */
+    /** Runs one thread's writers in rotation: {@code firstWriter}, {@code firstWriter + threads}, and so on. */
     private void write(int firstWriter, long endNanos) throws Exception {
         Deque<CompletableFuture<?>> inFlight = new ArrayDeque<>();
         int writer = firstWriter;
@@ -52,6 +55,7 @@ final class DurableRound {
             if (writer >= writers) {
                 writer = firstWriter;
             }
+            // The right side is the number of this thread's writers. If all are busy, wait for the oldest write.
             if (inFlight.size() == (writers - firstWriter + method.threads() - 1) / method.threads()) {
                 inFlight.removeFirst().get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
             }

@@ -14,7 +14,7 @@ import java.util.List;
 public final class DurableWrites {
 
     private static final int REPLICAS = 2;
-    private static final List<Options.Spec> OPTIONS = Options.rounds(
+    private static final List<Options.Spec> OPTIONS = Options.roundSpecs(
             7, 1_000, 2, new Options.Spec("--writers", "only with so many; 0 for 1, 16, 64 and 256", 0, 0));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(

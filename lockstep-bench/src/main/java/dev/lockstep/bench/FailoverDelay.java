@@ -22,8 +22,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Measures how long held calls wait after a failover: from the first write that the promoted node accepts to the first call of the
- * application that succeeds.
+ * Measures the delay that Lockstep's client adds to a failover. The client holds (queues) calls while there is no primary. The delay runs
+ * from the first write that the promoted node accepts to the first held call that succeeds.
  *
  * <p>Arguments: the number of failovers (default 20), and "cluster" for a Redis Cluster instead of a Sentinel group.
  */

@@ -131,21 +131,26 @@ public final class FollowSpeed {
                 servers.uri(),
                 deleter.setting()));
         try (process) {
+            // Waits until the new process deletes keys.
             fill(1);
             await(() -> {
                 table.updateRows(0, 1);
                 return redis.exists(key(0)) == 0;
             });
-            rowsPerSecond();
-            latenciesMillis(4 * commits, 0);
-            rowsPerSecond();
-            double[] millis = latenciesMillis(commits, 10);
-            return new double[] {millis[millis.length / 2], millis[millis.length * 99 / 100], rowsPerSecond()};
+            // Three warm-up runs, whose results are discarded.
+            measureRowsPerSecond();
+            measureLatenciesMillis(4 * commits, 0);
+            measureRowsPerSecond();
+            double[] millis = measureLatenciesMillis(commits, 10);
+            return new double[] {millis[millis.length / 2], millis[millis.length * 99 / 100], measureRowsPerSecond()};
         }
     }
 
-    /** Sorted. The pauses vary, so that no poll falls in step with the commits. */
-    private double[] latenciesMillis(int count, int maxPauseMillis) throws InterruptedException {
+    /**
+     * Commits single-row updates, and returns the sorted delays until their keys are deleted. The pauses between commits vary, so that they
+     * do not align with a polling interval.
+     */
+    private double[] measureLatenciesMillis(int count, int maxPauseMillis) throws InterruptedException {
         fill(count);
         redis.configSet("notify-keyspace-events", "Eg");
         deletedAtNanos.clear();
@@ -163,12 +168,12 @@ public final class FollowSpeed {
                 .toArray();
     }
 
-    private double rowsPerSecond() throws InterruptedException {
+    private double measureRowsPerSecond() throws InterruptedException {
         fill(rows);
         table.updateRows(0, rows);
         long committedAtNanos = System.nanoTime();
-        await(() ->
-                redis.dbsize() < 100 && redis.keys("prices:[0-9]*").isEmpty()); // a follower has some keys of its own
+        // the log reader keeps a few keys of its own
+        await(() -> redis.dbsize() < 100 && redis.keys("prices:[0-9]*").isEmpty());
         return rows * 1e9 / (System.nanoTime() - committedAtNanos);
     }
 

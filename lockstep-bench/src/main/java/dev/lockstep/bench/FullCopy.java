@@ -42,6 +42,7 @@ public final class FullCopy {
     static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         Options options = Options.parse(FullCopy.class, OPTIONS, arguments);
         SyncProcess.prepare();
+        // One standalone server: no shards, no replicas.
         Servers servers = new Servers(0, 0);
         int heapMegabytes = options.number("--heap");
         List<CopyMethod> methods = List.<CopyMethod>of(

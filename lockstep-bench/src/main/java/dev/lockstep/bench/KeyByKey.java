@@ -42,6 +42,7 @@ public final class KeyByKey {
 
     static Results run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         Options options = Options.parse(KeyByKey.class, OPTIONS, arguments);
+        // One standalone server: no shards, no replicas.
         Servers servers = new Servers(0, 0);
         try (LocalDeployment source = servers.start();
                 LocalDeployment target = servers.start();

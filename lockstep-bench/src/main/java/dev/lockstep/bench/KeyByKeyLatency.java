@@ -22,10 +22,13 @@ import java.util.function.IntConsumer;
 import java.util.stream.Stream;
 import redis.clients.jedis.Jedis;
 
-/** Measures what a copy key by key does to the latency of the source's own clients, under {@link SampleLoad}. Prints Markdown. */
+/**
+ * Measures how a key-by-key copy, which reads changed keys with DUMP instead of using PSYNC, affects the latency of the source's clients.
+ * It also measures how far the target lags for the hot key, a frequently written sorted set of the {@link SampleLoad}. Prints Markdown.
+ */
 public final class KeyByKeyLatency {
 
-    private static final List<Options.Spec> OPTIONS = Options.rounds(
+    private static final List<Options.Spec> OPTIONS = Options.roundSpecs(
             5, 10_000, 1, new Options.Spec("--rate", "commands per second; a third are writes", 1_500, 3));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
@@ -123,25 +126,29 @@ public final class KeyByKeyLatency {
         ExecutorService threads = Executors.newCachedThreadPool();
         try (Jedis reader = Servers.jedis(source.primary());
                 Jedis writer = Servers.jedis(source.primary());
-                Jedis clock = Servers.jedis(source.primary());
-                Jedis copy = Servers.jedis(target.primary())) {
+                Jedis timestampWriter = Servers.jedis(source.primary());
+                Jedis targetReader = Servers.jedis(target.primary())) {
             ServerCounters before = ServerCounters.of(source.primary());
             long startMillis = System.currentTimeMillis();
+            // Three tasks: reads, writes, and lag sampling. Only the latencies of the reads (index 0) are reported.
             List<Future<double[]>> ended = threads.invokeAll(List.of(
                     atFixedRate(readRate, i -> send(reader, reads.get(i))),
                     atFixedRate(writeRate, i -> send(writer, writes.get(i))),
                     atFixedRate(LAG_SAMPLES_PER_SECOND, i -> {
                         if (i < lagMillis.length) {
                             lagMillis[i] = System.currentTimeMillis()
-                                    - Math.max((double) startMillis, copy.zscore(SampleLoad.HOT_KEY, TIMESTAMP_MEMBER));
+                                    - Math.max(
+                                            (double) startMillis,
+                                            targetReader.zscore(SampleLoad.HOT_KEY, TIMESTAMP_MEMBER));
                         }
-                        clock.zadd(SampleLoad.HOT_KEY, (double) System.currentTimeMillis(), TIMESTAMP_MEMBER);
+                        timestampWriter.zadd(SampleLoad.HOT_KEY, (double) System.currentTimeMillis(), TIMESTAMP_MEMBER);
                     })));
             ServerCounters after = ServerCounters.of(source.primary());
             List<double[]> micros = new ArrayList<>();
             for (Future<double[]> each : ended) {
                 micros.add(each.get());
             }
+            // Percentiles are in thousandths: 900 is p90.
             return new double[] {
                 LatencyTable.percentile(Arrays.stream(micros.get(0)), 900),
                 LatencyTable.percentile(Arrays.stream(micros.get(0)), 990),

@@ -33,6 +33,10 @@ public final class KeyTools {
             for i = 1, 20 do fields[i] = 'field-' .. i end
             for i = 1, ARGV[1] do fields[2] = i redis.call('HSET', 'hash:' .. i, unpack(fields)) end""";
 
+    /**
+     * Runs a {@code lockstep} subcommand in its own process. {@code verify} is measured through the same interface, although it copies
+     * nothing.
+     */
     private record Command(String command, List<String> options) implements CopyMethod {
         @Override
         public String name() {

@@ -43,6 +43,8 @@ public final class LargeUpdate {
                             + ", rows | Update, s | Last row old for, s | Another key missed for, s | Emptied by | Most live heap, MB |");
             out.println("|---|---|---|---|---|---|");
             for (int count : new int[] {rows / 10, rows}) {
+                // Waits until the cache has confirmed that it is current with the log ("proven"), and holds the last
+                // row to be updated and an unaffected row.
                 FollowSpeed.await(() ->
                         status(cache).isProven() && checkHitAndLoad(cache, count - 1) && checkHitAndLoad(cache, rows));
                 out.println(measure(table, cache, count, rows));
@@ -63,6 +65,7 @@ public final class LargeUpdate {
     /** Runs the update, and reads until the cache has confirmed that it has processed the log past the commit. */
     private static String measure(PriceTable table, ReadThrough<Integer, String> cache, int count, int unchangedId)
             throws InterruptedException {
+        // How often the whole cache was cleared, by cause.
         Map<String, Long> emptiedBefore = status(cache).emptyings();
         String old = cache.get(count - 1);
         long startNanos = System.nanoTime();
@@ -74,6 +77,7 @@ public final class LargeUpdate {
         long missNanos = 0;
         long maxHeapBytes = 0;
         long sampledAtNanos = startNanos - SAMPLE_NANOS;
+        // proofAge() is the age of the latest point up to which the cache has confirmed the log as processed.
         while (!commit.isDone() || status(cache).proofAge().toNanos() > System.nanoTime() - commit.join()) {
             long nowNanos = System.nanoTime();
             lastStaleAtNanos = Objects.equals(cache.get(count - 1), old) ? nowNanos : lastStaleAtNanos;

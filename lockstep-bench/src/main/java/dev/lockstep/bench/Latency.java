@@ -22,8 +22,8 @@ import java.util.concurrent.locks.LockSupport;
  */
 public final class Latency {
     private static final int THREADS = 16;
-    private static final List<Options.Spec> OPTIONS =
-            Options.rounds(10, 1_000, 1, new Options.Spec("--rate", "calls per second; 0 for 1,000 and 10,000", 0, 0));
+    private static final List<Options.Spec> OPTIONS = Options.roundSpecs(
+            10, 1_000, 1, new Options.Spec("--rate", "calls per second; 0 for 1,000 and 10,000", 0, 0));
 
     private final ExecutorService pool = Executors.newFixedThreadPool(THREADS);
     private final Options options;
@@ -48,6 +48,7 @@ public final class Latency {
             out.println("GET and SET in turn from " + THREADS + " threads, values of 100 bytes, 10,000 keys; "
                     + deployment.serverVersion() + ", " + servers + "; " + options.describeRounds() + ".");
             List<Contender> contenders = peers.withLockstep(cache);
+            // The argument 1 is the number of calls in flight, which gives a blocking adapter.
             Keys.fill(contenders.get(0).calls().apply(1));
             warmUp(contenders);
             int only = options.number("--rate");

@@ -14,7 +14,7 @@ import java.util.stream.DoubleStream;
 record LatencyTable(int perSecond, Map<String, List<double[]>> rounds) {
     private static final List<Integer> PER_MILLE = List.of(500, 990, 999);
 
-    /** A client has not kept up in a round if the last call ends later than due by more than this share of the round. */
+    /** A client has not kept up in a round if its last call's latency exceeds this fraction of the round's duration. */
     private static final double MAX_LATENESS_SHARE = 0.05;
 
     /** The percentiles cover all rounds together, because one round has too few calls for 99.9%. */

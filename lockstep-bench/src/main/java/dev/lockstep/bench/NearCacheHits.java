@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
 import org.redisson.api.RLocalCachedMap;
 
 /**
- * Benchmarks the hits of a near cache against a bare Caffeine cache and Redisson's {@link RLocalCachedMap}, with the same entries, in one
- * process.
+ * Benchmarks the hits of Lockstep's near cache (an in-process cache of Redis values) against a bare Caffeine cache and Redisson's
+ * {@link RLocalCachedMap}, with the same entries, in one process.
  *
  * <p>Prints a Markdown table for each pair. Only two caches alternate at a time, because the JIT compiler would otherwise see all of them
  * at one call site.
@@ -29,7 +29,7 @@ import org.redisson.api.RLocalCachedMap;
 public final class NearCacheHits {
 
     private static final int ENTRIES = 8192;
-    private static final List<Options.Spec> OPTIONS = Options.rounds(9, 1_000, 5);
+    private static final List<Options.Spec> OPTIONS = Options.roundSpecs(9, 1_000, 5);
     private static final List<ResultTable.Column> COLUMNS =
             List.of(new ResultTable.Column("hits/s", 0, true), new ResultTable.Column("misses", 0, false));
     private static final Duration FILL_TIMEOUT = Duration.ofSeconds(30);

@@ -28,7 +28,7 @@ record Options(Map<String, Integer> numbers, @Nullable Path out, String command)
     record Spec(String option, String description, int defaultValue, int min) {}
 
     /** The options that most benchmarks share, and then those of one benchmark. */
-    static List<Spec> rounds(int rounds, int millis, int warmups, Spec... additional) {
+    static List<Spec> roundSpecs(int rounds, int millis, int warmups, Spec... additional) {
         List<Spec> all = new ArrayList<>(List.of(
                 new Spec("--rounds", "counted rounds per load and client", rounds, 1),
                 new Spec("--millis", "how long a round takes, in milliseconds", millis, 1),

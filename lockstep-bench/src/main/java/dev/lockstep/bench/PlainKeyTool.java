@@ -12,7 +12,10 @@ import java.net.Socket;
 import java.util.List;
 import java.util.Objects;
 
-/** The baseline of {@link KeyTools}: SCAN, PEXPIRETIME and DUMP in pipelines of 1,000, on one thread and without a library. */
+/**
+ * A minimal program that copies or compares two servers, as a baseline for the {@link KeyTools} benchmark. It uses SCAN, PEXPIRETIME and
+ * DUMP in pipelines of 1,000, on one thread and without a library. An instance is one connection.
+ */
 final class PlainKeyTool implements AutoCloseable {
 
     private static final byte[] LINE_END = {'\r', '\n'};
@@ -36,6 +39,7 @@ final class PlainKeyTool implements AutoCloseable {
             scan(ports, (source, target, keys) -> {
                 source.dump(keys);
                 for (Object key : keys) {
+                    // The two reads return the key's expiry time and then its DUMP payload.
                     target.send("RESTORE", key, Math.max(0, (Long) source.read()), source.read(), "REPLACE", "ABSTTL");
                 }
                 target.out.flush();

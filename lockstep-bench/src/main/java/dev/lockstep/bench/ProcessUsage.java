@@ -12,11 +12,11 @@ import java.util.regex.Pattern;
  * The time and memory that a copying process reports when it ends.
  *
  * @param startMillis when its main method began, in milliseconds since 1970
- * @param millis its running time since then
+ * @param elapsedMillis its running time since then
  * @param cpuMillis its CPU time since the start of the process
  * @param peakKilobytes its peak memory
  */
-record ProcessUsage(long startMillis, long millis, long cpuMillis, long peakKilobytes) {
+record ProcessUsage(long startMillis, long elapsedMillis, long cpuMillis, long peakKilobytes) {
 
     private static final Pattern LINE =
             Pattern.compile("began=(\\d+) millis=(\\d+) cpuMillis=(\\d+) peakKilobytes=(\\d+)");
@@ -55,12 +55,12 @@ record ProcessUsage(long startMillis, long millis, long cpuMillis, long peakKilo
     /** @param launchedAtMillis when the process was launched, in milliseconds since 1970 */
     CopyMethod.Cost costSince(long launchedAtMillis) {
         return new CopyMethod.Cost(
-                (startMillis - launchedAtMillis + millis) / 1e3, cpuMillis / 1e3, peakKilobytes / 1024.0);
+                (startMillis - launchedAtMillis + elapsedMillis) / 1e3, cpuMillis / 1e3, peakKilobytes / 1024.0);
     }
 
     @Override
     public String toString() {
-        return "began=" + startMillis + " millis=" + millis + " cpuMillis=" + cpuMillis + " peakKilobytes="
+        return "began=" + startMillis + " millis=" + elapsedMillis + " cpuMillis=" + cpuMillis + " peakKilobytes="
                 + peakKilobytes;
     }
 }

@@ -26,6 +26,10 @@ record ProductCache(String name, Read read, Write write) {
         void change(int id) throws SQLException;
     }
 
+    /**
+     * A Lockstep cache with the given consistency level. NEVER_OLDER (no stale reads) requires writers to announce a change inside their
+     * transaction; otherwise they invalidate the key after the commit.
+     */
     static ProductCache lockstep(CachedDatabase database, Products products, Agreement agreement) throws SQLException {
         ReadThrough<Integer, String> cache = database.cache(
                 agreement.id(), products::load, CacheSpec.of(ValueCodec.text()).agreement(agreement));

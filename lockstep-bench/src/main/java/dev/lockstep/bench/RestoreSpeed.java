@@ -49,6 +49,7 @@ public final class RestoreSpeed {
     private final Path folder;
     private final int keys;
     private final int heapMegabytes;
+    /** The final value of the counter key that the writes increment. A complete restore must have it. */
     private String expectedMarker = "";
 
     private RestoreSpeed(Path folder, Options options) {
@@ -82,8 +83,8 @@ public final class RestoreSpeed {
                     List.of(RestoreMethod.values()),
                     method -> method.title,
                     method -> method == RestoreMethod.LOCKSTEP
-                            ? speed.restore(target.primary())
-                            : speed.start(restarted));
+                            ? speed.measureRestore(target.primary())
+                            : speed.measureServerStart(restarted));
             results.write();
             return results;
         }
@@ -116,7 +117,7 @@ public final class RestoreSpeed {
         Files.move(shard.resolve("appendonlydir"), directory.resolve("appendonlydir"));
     }
 
-    private double[] restore(LocalServer target) throws IOException {
+    private double[] measureRestore(LocalServer target) throws IOException {
         double cpuBeforeSeconds = Servers.cpuSeconds(target.pid());
         try (Jedis jedis = Servers.jedis(target);
                 BackupProcess restore = BackupProcess.restore(folder, target.port(), heapMegabytes)) {
@@ -128,7 +129,7 @@ public final class RestoreSpeed {
         }
     }
 
-    private double[] start(LocalServer server) throws InterruptedException {
+    private double[] measureServerStart(LocalServer server) throws InterruptedException {
         long startNanos = System.nanoTime();
         server.restart();
         try (Jedis jedis = Servers.jedis(server)) {

@@ -6,10 +6,11 @@ import java.util.Map;
 import java.util.stream.IntStream;
 
 /**
- * The figures of each contender under one load, round by round. The first contender is Lockstep.
+ * The benchmark results of each contender (a compared client or tool) under one load, round by round. The first contender is Lockstep.
  *
- * @param columns the figures of a round; the first is calls per second
- * @param rounds the rounds of each contender in table order, each with one figure per column
+ * @param load the description of the load
+ * @param columns the quantities measured in each round; the chart shows the first
+ * @param rounds the rounds of each contender in table order, each with one value per column
  */
 record ResultTable(String load, List<Column> columns, Map<String, List<double[]>> rounds) {
 

@@ -14,7 +14,8 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * What idle clients cost the servers: at rest, and while a primary is down. The servers do the counting.
+ * Measures the load that idle Lockstep clients put on the servers, normally and while a primary is down. The numbers come from the servers'
+ * INFO counters.
  *
  * <p>Each client has its own threads and connections, so to a server it looks like an application process.
  */
@@ -37,9 +38,10 @@ public final class ServerLoad {
     }
 
     /**
-     * What one server counted.
+     * The load on one server.
      *
-     * @param commands per second, as is {@code infos}
+     * @param commands commands per second
+     * @param infos INFO commands per second
      * @param cpu percent of one core
      */
     record Row(

@@ -30,6 +30,7 @@ record Servers(int shards, int replicas) {
         return start(Duration.ZERO);
     }
 
+    /** Starts the servers behind proxies that simulate this round-trip time; without proxies if it is zero. */
     LocalDeployment start(Duration roundTrip) {
         LocalRedis plan;
         if (isCluster()) {

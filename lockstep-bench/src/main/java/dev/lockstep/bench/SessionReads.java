@@ -25,7 +25,7 @@ public final class SessionReads {
     private SessionReads() {}
 
     public static void main(String... arguments) throws InterruptedException, IOException {
-        Options options = Options.parse(SessionReads.class, Options.rounds(9, 1_000, 4), arguments);
+        Options options = Options.parse(SessionReads.class, Options.roundSpecs(9, 1_000, 4), arguments);
         RedisClient client = RedisClient.create();
         Servers servers = new Servers(0, 2);
         try (LocalDeployment redis = servers.start();

@@ -13,7 +13,10 @@ import java.util.concurrent.locks.LockSupport;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.util.JedisClusterCRC16;
 
-/** Writes {@code SET}s to the shards of a source in turn. They are encoded beforehand and not answered, so the writer costs little. */
+/**
+ * A benchmark load that sends {@code SET}s to the shards of a sync source in turn. The commands are encoded in advance and replies are
+ * turned off, so the generator costs little CPU.
+ */
 final class SetLoad implements AutoCloseable {
 
     private static final int SLOTS = 16_384;
@@ -48,6 +51,7 @@ final class SetLoad implements AutoCloseable {
                 }
             }
             List<byte[]> pipelines = new ArrayList<>();
+            // Name 0 is reserved for the marker key.
             for (int first = 1; first + pipelineSize <= names.size(); first += pipelineSize) {
                 ByteArrayOutputStream commands = new ByteArrayOutputStream();
                 names.subList(first, first + pipelineSize)
@@ -61,7 +65,7 @@ final class SetLoad implements AutoCloseable {
         }
     }
 
-    /** A new cluster gives each shard one range. */
+    /** Returns a primary's slots. Assumes one contiguous range, as in a new cluster. */
     private static BitSet slotsOf(LocalServer primary, boolean sharded) {
         String range = !sharded
                 ? "0-" + (SLOTS - 1)
@@ -97,7 +101,7 @@ final class SetLoad implements AutoCloseable {
         }
     }
 
-    /** Returns when the target has a write that each shard got after all others. */
+    /** Writes a marker to each source shard, and waits until the target has all markers, and thus all earlier writes. */
     void awaitCopied(SyncProcess sync) throws IOException, InterruptedException {
         String markerValue = Long.toString(System.nanoTime());
         for (Shard shard : shards) {

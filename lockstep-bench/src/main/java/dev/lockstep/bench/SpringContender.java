@@ -26,7 +26,7 @@ import org.springframework.session.data.redis.RedisSessionRepository;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.RestController;
 
-/** One Spring Boot application, with or without Lockstep. */
+/** A Spring Boot application under benchmark, which uses Redis either through Lockstep or through plain Spring Data Redis. */
 final class SpringContender implements AutoCloseable {
 
     static final String VALUE = "v".repeat(100);
@@ -38,7 +38,7 @@ final class SpringContender implements AutoCloseable {
     @Import({CachedMethods.class, Pages.class})
     public static class Application {}
 
-    /** Methods that cost nothing but their cache. */
+    /** Methods that return a constant, so that only the cache is measured. */
     public static class CachedMethods {
         @Cacheable("values")
         public String get(long id) {

@@ -21,10 +21,12 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/** The time of ordinary work in a Spring Boot application, with Lockstep and with Spring Data Redis alone. */
+/**
+ * Benchmarks common Redis operations of a Spring Boot application, with Lockstep and with Spring Data Redis alone. Prints Markdown tables.
+ */
 public final class SpringOperations {
 
-    static final List<Options.Spec> OPTIONS = Options.rounds(
+    static final List<Options.Spec> OPTIONS = Options.roundSpecs(
             11,
             150,
             10,
@@ -33,6 +35,7 @@ public final class SpringOperations {
             new Options.Spec("--row", "the only row of each table, from 1; 0 for all", 0, 0),
             new Options.Spec("--shards", "of the cluster behind web requests", 30, 3));
 
+    /** The setup of a table. DISTANT is one server with simulated latency, and WEB is a large cluster behind HTTP requests. */
     private enum Target {
         LOCAL,
         DISTANT,
@@ -51,7 +54,7 @@ public final class SpringOperations {
 
     private static List<Table> tables(int shards) {
         List<SpringWorkload> families = Stream.of(100, 1000)
-                .flatMap(size -> SpringWorkload.families(size).stream())
+                .flatMap(size -> SpringWorkload.commandFamilies(size).stream())
                 .toList();
         return List.of(
                 new Table(
@@ -116,7 +119,7 @@ public final class SpringOperations {
             case LOCAL, DISTANT, TLS ->
                 LocalRedis.standalone().links(target == Target.DISTANT).tls(target == Target.TLS);
             case CLUSTER -> LocalRedis.cluster().replicas(0);
-            // The start waits for half of this timeout for each replica.
+            // Startup waits half the node timeout for each replica, so the timeout is short at first.
             case WEB ->
                 LocalRedis.cluster()
                         .shards(shards)
@@ -160,7 +163,7 @@ public final class SpringOperations {
         };
     }
 
-    /** Two cores take this long to compile Spring, Lettuce and Netty. */
+    /** Runs a workload in both applications for the given time each, so that the JIT compiler compiles Spring, Lettuce and Netty. */
     private static void warmUp(SpringWorkload row, List<SpringContender> sides, int seconds)
             throws IOException, InterruptedException {
         InterleavedRounds.run(sides.stream().map(row.setUp()).toList(), 10 * seconds, 0, operation ->

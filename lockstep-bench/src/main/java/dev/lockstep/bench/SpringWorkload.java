@@ -70,7 +70,7 @@ record SpringWorkload(String name, Function<SpringContender, Operation> setUp) {
         return of("%,d transactions in a pipeline", size, redis -> pipelined(redis, size, i -> multi(redis, 2)));
     }
 
-    /** Each takes 20 jobs from a full queue, and spends up to 20 ms on one. */
+    /** Concurrent queue consumers. Each takes 20 jobs from a prefilled list, and spends up to 20 ms on a job. */
     static SpringWorkload workers(int count) {
         return new SpringWorkload(formatName("%,d `BLPOP` workers", count), application -> {
             var lists = application.redis.opsForList();
@@ -121,8 +121,8 @@ record SpringWorkload(String name, Function<SpringContender, Operation> setUp) {
         return new SpringWorkload(name, application -> () -> application.request(path));
     }
 
-    /** Each family of a template's operations, on this many elements. */
-    static List<SpringWorkload> families(int size) {
+    /** One workload for each family of commands (strings, hashes, lists and so on), on this many elements. */
+    static List<SpringWorkload> commandFamilies(int size) {
         List<String> keys = keys(size);
         String[] members = keys.toArray(String[]::new);
         Map<String, String> entries = entries(size);

@@ -13,7 +13,8 @@ import java.util.concurrent.locks.LockSupport;
 import org.HdrHistogram.Histogram;
 
 /**
- * Measures how far Lockstep's target and a replica lag behind the same source, while the source takes mixed writes at an even rate.
+ * Measures how far the target of {@code lockstep sync} and a native replica lag behind the same source, while the source takes mixed writes
+ * at an even rate. The lag is the time until a marker (an increment of a counter key) becomes visible in the copy.
  *
  * <p>Prints a Markdown table for each rate.
  */

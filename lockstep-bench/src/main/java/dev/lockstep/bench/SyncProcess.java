@@ -14,7 +14,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** {@code lockstep sync}, started as a user starts it: by the launcher of this checkout, or by the one that {@code LOCKSTEP} names. */
+/**
+ * A {@code lockstep sync} or {@code verify} child process, whose CPU time and memory a benchmark measures. It is started by this checkout's
+ * launcher script, or by the script in the environment variable {@code LOCKSTEP}.
+ */
 final class SyncProcess implements AutoCloseable {
 
     private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(10);
@@ -48,7 +51,7 @@ final class SyncProcess implements AutoCloseable {
         process = builder.start();
     }
 
-    /** Returns when all shards are live. */
+    /** Starts sync, and returns when all shards are live, that is, have caught up with the source. */
     static SyncProcess startAndAwaitLive(LocalDeployment source, LocalDeployment target, String jvmOptions)
             throws IOException, InterruptedException {
         SyncProcess sync = new SyncProcess(source.uri(), target.uri(), jvmOptions);

@@ -9,13 +9,14 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Throughput of the primary view beside Lettuce, Redisson and Jedis, against one real deployment, in one process.
+ * Benchmarks the throughput of Lockstep's client, with all calls on the primary, against Lettuce, Redisson and Jedis. All run in one
+ * process against the same servers.
  *
  * <p>Prints a Markdown table for each load. {@link OtherClients} has the settings of the other clients.
  */
 public final class Throughput {
 
-    private static final List<Options.Spec> OPTIONS = Options.rounds(
+    private static final List<Options.Spec> OPTIONS = Options.roundSpecs(
             9,
             1_000,
             3,
@@ -48,6 +49,7 @@ public final class Throughput {
                     options,
                     out);
             List<Contender> contenders = peers.withLockstep(cache);
+            // The argument is the window: the number of calls in flight per thread. 1 means blocking calls.
             Keys.fill(contenders.get(0).calls().apply(1));
             RoundRunner load = new RoundRunner(options.number("--millis"));
             // Warm up under the busiest load: with a single caller, the JIT compiler would take minutes.

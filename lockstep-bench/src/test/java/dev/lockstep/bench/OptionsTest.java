@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 class OptionsTest {
 
-    private static final List<Options.Spec> KNOWN = Options.rounds(9, 1_000, 0);
+    private static final List<Options.Spec> KNOWN = Options.roundSpecs(9, 1_000, 0);
 
     @Test
     void takesWhatIsGivenAndTheUsualForTheRest() {

@@ -45,6 +45,7 @@ final class ZshCompletion {
                 List.of(option.names()).forEach(name -> words.add(option(name, option)));
             }
         }
+        // In the syntax of _arguments: accept any positional arguments, and offer no completions for them.
         words.add("*: : ");
         return words.stream().map(ZshCompletion::quoted).collect(Collectors.joining(" \\\n    "));
     }

@@ -106,6 +106,8 @@ final class ClientRuntime {
         watcher.addListener((before, after) -> onTopologyChanged(after));
         onTopologyChanged(watcher.current());
         useReplicasUntilPrimaryVerified();
+        // Commands for all shards wait for the discovery of the shards. This ends their wait if the discovery takes
+        // too long.
         scheduler.schedule(DISCOVERY_TIMEOUT_NANOS, () -> core.routes.discovery.complete(false));
         scheduler.scheduleRepeating(TimeUnit.SECONDS.toNanos(1), this::tick);
         scheduler.scheduleRepeating(TimeUnit.SECONDS.toNanos(1), new PreferenceCheck(core.routes)::run);
@@ -120,12 +122,14 @@ final class ClientRuntime {
         while (Readiness.isConnecting(core.routes)
                 && scheduler.nowNanos() - startNanos < timeout.toNanos()
                 && !Thread.currentThread().isInterrupted()) {
+            // Sleeps for a millisecond on the scheduler's clock: this future never completes.
             scheduler.await(new CompletableFuture<>(), TimeUnit.MILLISECONDS.toNanos(1));
         }
     }
 
     /** The watcher publishes nothing before it has verified a primary, but the replicas that it has found can answer reads. */
     private void useReplicasUntilPrimaryVerified() {
+        // seen() returns the latest probe results, whether or not the watcher has published them.
         Topology unverified = watcher.seen();
         if (unverified.version() == 0 && watcher.deployment().mode() != Deployment.Mode.CLUSTER) {
             // While a server is still unprobed, or reports the primary role, this may be an ordinary start.
@@ -138,6 +142,7 @@ final class ClientRuntime {
 
     private static boolean isDownOrReplica(Node node) {
         ReplicationInfo info = node.info();
+        // isAsked() is true once the watcher has probed the node.
         return node.isAsked() && (!node.reachable() || (info != null && info.role() == Role.REPLICA));
     }
 
@@ -167,6 +172,7 @@ final class ClientRuntime {
         pubSubs.followPrimary();
     }
 
+    /** Why the primary is isolated (it answers this client, but may have been replaced behind a network partition); null if it is not. */
     @Nullable
     String isolationReason() {
         NodeAddress primary = watcher.isolatedPrimary();
@@ -196,12 +202,15 @@ final class ClientRuntime {
 
     /** Switches to the options for a proxy that supports no handshake, if needed, and logs each unsupported guarantee once. */
     private synchronized void adaptToEndpoint(Topology topology) {
+        // isGreeted() is false for a proxy that does not support the handshake commands.
         if (!endpointDetected && !watcher.deployment().isGreeted()) {
             nodeClient.setOptions(watcher.deployment().clientOptions());
             pubSubs.reconfigure(watcher.deployment());
         }
         endpointDetected = true;
         Map<Promise, String> unreported = new EnumMap<>(Promise.class);
+        // A Promise is one of Lockstep's guarantees. An unkept promise is a guarantee that this deployment cannot
+        // support.
         unreported.putAll(topology.unkeptPromises());
         unreported.keySet().removeAll(reportedPromises);
         if (reportedPromises.addAll(unreported.keySet())) {
@@ -225,6 +234,7 @@ final class ClientRuntime {
         }
     }
 
+    /** Waits until the replicas have every write whose keys this client would have to delete (repair) if a failover lost the write. */
     private void awaitReplicas() {
         long startNanos = scheduler.nowNanos();
         while (core.routes.shards().stream().anyMatch(shard -> shard.lostWrites.mayNeedRepair())) {

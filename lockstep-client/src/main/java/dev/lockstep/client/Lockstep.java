@@ -103,6 +103,7 @@ public final class Lockstep implements AutoCloseable {
         core = runtime.core;
         primary = new View<>(core, core.policy, StringCodec.UTF8);
         primaryPreferred = primary.reading(Consistency.primaryPreferred());
+        // The argument says whether a read waits for a replica to catch up, instead of going to the primary.
         replica = new View<>(core, core.policy.withSessionReads(true), StringCodec.UTF8);
         session = new View<>(core, core.policy.withSessionReads(false), StringCodec.UTF8);
     }
@@ -216,6 +217,7 @@ public final class Lockstep implements AutoCloseable {
     }
 
     private void awaitFirstPrimaryForPubSub() {
+        // The topology has version 0 until the first primary has been verified.
         if (watcher.current().version() == 0 && !core.routes.isClosed()) {
             try {
                 watcher.awaitTopology();

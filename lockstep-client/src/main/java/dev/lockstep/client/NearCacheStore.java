@@ -34,7 +34,8 @@ final class NearCacheStore<V> {
      */
     @Nullable
     Tracked<V> getIfValid(Object key, long nowNanos, @Nullable SessionFloors session) {
-        // before the lookup: a later report may follow an invalidation that the lookup missed
+        // Read the sequence number before the lookup. A report that arrives later must not validate the entry, since
+        // an invalidation may have removed the entry between the lookup and that report.
         long sequence = reportSequence.get();
         Tracked<V> entry = entries.get(key);
         if (entry == null) {

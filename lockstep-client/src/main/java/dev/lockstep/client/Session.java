@@ -7,7 +7,8 @@ import dev.lockstep.client.internal.path.SessionPositions;
 import io.lettuce.core.codec.StringCodec;
 
 /**
- * One caller's sequence of calls. Its reads show its own writes and never go back in time, whichever node answers.
+ * One caller's sequence of calls. Its reads show its own writes and never go back in time, whichever node answers. To ensure this, the
+ * session keeps a read floor for each shard: the lowest replication position that it may read from.
  *
  * <p>Another process can continue the session from its {@link #token()}. Thread-safe; needs no closing.
  */
@@ -35,6 +36,7 @@ public final class Session {
      * catches up.
      */
     public View<String, String> replica() {
+        // true: a read waits for a replica to catch up, instead of going to the primary.
         return new View<>(core, policy.withSessionReads(true), StringCodec.UTF8);
     }
 

@@ -34,12 +34,16 @@ public final class Tracked<V> {
     // Copied from CacheValidity, which saves each hit a memory access. The period is the span of unbroken invalidation
     // delivery in which the value was read; null for a placeholder.
     private final @Nullable TrackingPeriod period;
+    /** What the view's session has seen of the shard; null if the view does not need session consistency. */
     private final CacheValidity.@Nullable SessionProgress sessionFloor;
+
     private final long leaseNanos;
     private final long requestedAtNanos;
     private final long expiresAtNanos;
     private final int slot;
+    /** How often the key's slot had changed its owner when the value was read. */
     private final int slotMoveCount;
+    /** The hash bucket under which sessions track the key. */
     private final KeyBuckets bucket;
 
     Tracked(@Nullable V value, @Nullable CacheValidity validity) {
@@ -89,8 +93,12 @@ public final class Tracked<V> {
         }
 
         if (latest.position() == null) {
+            // The endpoint reports no replication ID, so the lease counts from the read of the value and is never
+            // renewed.
             latest = TrackingPeriod.Report.withoutPosition(requestedAtNanos, reportSequence);
         }
+        // The checks, in order: expiry, lease, failover, slot migration, the view's session, and the additional
+        // session.
         return nowNanos - expiresAtNanos < 0
                 && nowNanos - latest.requestedAtNanos() < leaseNanos
                 && Objects.equals(latest.lineage(), period.shard.lineage())

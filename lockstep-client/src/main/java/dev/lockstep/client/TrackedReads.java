@@ -170,17 +170,21 @@ public final class TrackedReads<K, V> implements AutoCloseable {
     }
 
     private @Nullable Tracked<V> find(K key, @Nullable SessionFloors session) {
-        // Checked before the lookup, since a write advances the session's position before it stops being pending.
+        // A thread must read its own unanswered write, so such a write rules out a cache hit. Check this before the
+        // lookup: a write that completes in between has already advanced the session's position, which the lookup
+        // checks.
         boolean writing =
                 (readsOwnWrites && hasPendingWrite(floors, key)) || (session != null && hasPendingWrite(session, key));
         return closed || writing ? null : store.getIfValid(toMapKey(key), core.nowNanos(), session);
     }
 
+    /** Whether the current thread has an unanswered write in this session that may change the key. */
     private boolean hasPendingWrite(SessionFloors session, K key) {
         Thread thread = core.environment.scheduler().currentThread();
         if (!session.pendingWrites.hasWriteTo(thread, KeyBuckets.ALL)) {
-            return false; // saves nearly all hits the encoding of their key
+            return false; // no write is pending at all, so the key need not be encoded
         }
+        // This call is never sent. It only computes the key's hash bucket, by which pending writes are tracked.
         Call read = newCall(commandFactory.create(key), 0);
         return read == null || session.pendingWrites.hasWriteTo(thread, read.buckets);
     }
@@ -198,6 +202,10 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         return read(key, toCopiedMapKey(key), core.nowNanos());
     }
 
+    /**
+     * Coalesces concurrent reads of a key. If no read is in flight, sends one. If the read in flight started after this request, its result
+     * is fresh enough and is shared. Otherwise waits for that read, and then tries the cache again.
+     */
     private CompletionStage<@Nullable V> read(K key, Object mapKey, long requestedAtNanos) {
         InFlightRead<V> ownRead = new InFlightRead<>(core.nowNanos(), new CompletableFuture<>());
         InFlightRead<V> otherRead = closed ? null : inFlightByKey.putIfAbsent(mapKey, ownRead);
@@ -218,6 +226,7 @@ public final class TrackedReads<K, V> implements AutoCloseable {
                 .thenCompose(cached -> cached == null
                         ? read(key, mapKey, requestedAtNanos)
                         : CompletableFuture.completedFuture(cached.value()));
+        // If maxWaitingThreads is set, join() is needed so that this caller counts as a waiting thread.
         return core.deadlines.hasLimiter() ? join(afterOther, key, requestedAtNanos) : afterOther;
     }
 
@@ -257,6 +266,11 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         }
     }
 
+    /**
+     * Sends the read, and caches its result if it ran on a connection that receives invalidations.
+     *
+     * @param coalesced whether other threads may wait for this read's result
+     */
     private CompletionStage<@Nullable V> send(K key, long requestedAtNanos, boolean coalesced) {
         AsyncCommand<K, ?, V> command = commandFactory.create(key);
         Call call = newCall(command, requestedAtNanos);
@@ -265,6 +279,7 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         }
         call.coalesced = coalesced;
         if (closed || !roundTripsThroughCodec(key, call.request)) {
+            // A plain read, which is not cached. A null shard routes the call by its slot.
             dispatcher.submit(call, null);
             return command.thenApply(commandFactory::toValue);
         }

@@ -38,6 +38,7 @@ public final class View<K, V> {
     private final ClientCore core;
     private final CallPolicy policy;
     private final RedisCodec<K, V> codec;
+    /** The Lettuce connection behind {@link #sync()} and {@link #async()}, created on first use. It has no socket of its own. */
     private volatile @Nullable Facade<K, V> facade;
 
     View(ClientCore core, CallPolicy policy, RedisCodec<K, V> codec) {
@@ -146,6 +147,7 @@ public final class View<K, V> {
                     "An exclusive connection to a Redis Cluster serves the keys of one slot:"
                             + " use exclusive(key) with one of the keys, and give all of them a common hash tag");
         }
+        // -1: the connection is not tied to a hash slot.
         return new Exclusive<>(core, codec, policy, () -> -1);
     }
 
@@ -176,6 +178,7 @@ public final class View<K, V> {
         return cached;
     }
 
+    /** Creates a logical connection. A {@code shared} connection serves all users of the view, so it cannot be closed or pipelined. */
     private Facade<K, V> newFacade(boolean shared) {
         return core.newFacade(
                 new ViewConnection(core.newDispatcher(policy, codec), core.newQueue(), shared), codec, policy);

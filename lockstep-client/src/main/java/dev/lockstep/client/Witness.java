@@ -74,12 +74,15 @@ public final class Witness<K, V> {
      * @return a future that completes within the view's timeout. Do not block in its callbacks
      */
     public <T> CompletionStage<Testimony<T>> proven(Command<K, V, T> command) {
+        // A maximum age of 0 means that no earlier INFO is trusted.
         return send(new WitnessCommand<>(command, 0));
     }
 
     private <T> CompletionStage<Testimony<T>> send(WitnessCommand<K, V, T> command) {
         try {
             Call call = newCall(command);
+            // If the command is unknown to the client, look up whether it only reads. Then route it by its slot (null:
+            // no fixed shard).
             lookup.classify(call);
             dispatcher.submit(call, null);
         } catch (RuntimeException e) {

@@ -29,7 +29,7 @@ public record Acceptance(
                 deployment.primaryName(), () -> deployment.seeds().get(0).toString());
     }
 
-    /** Throws an {@link IllegalArgumentException} if it is for none of these names. */
+    /** Throws an {@link IllegalArgumentException} if {@link #name} is set, but is not among these names. */
     public void requireAmong(List<String> names) {
         // the name is not echoed: by mistake it may be a URI with a password
         if (name != null && !names.contains(name)) {
@@ -49,6 +49,7 @@ public record Acceptance(
         return code.equals(finding.code())
                 && (name == null || name.equals(targetName))
                 && (until == null || now.isBefore(until))
+                // The location of a data loss has the form "shard, time", so its time matches as a suffix.
                 && (place == null
                         || place.equals(finding.server())
                         || place.equals(finding.where())

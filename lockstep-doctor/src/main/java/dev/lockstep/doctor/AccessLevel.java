@@ -20,7 +20,7 @@ enum AccessLevel {
     private static final Set<String> CONFIG_SET_RULES =
             Set.of("@all", "@admin", "@dangerous", "@slow", "config", "config|set");
 
-    /** @param aclList empty if the server has refused it, as it does to a user without rights to administer */
+    /** @param aclList the reply to ACL LIST; empty if the server rejected it, as it does for a user without admin rights */
     static AccessLevel of(Deployment deployment, List<String> aclList) {
         boolean mayConfigure = false;
         for (String line : aclList) {
@@ -54,6 +54,7 @@ enum AccessLevel {
         RedisCli cli = facts.cli();
         String user = user(deployment);
         String userOption = deployment.username() == null ? "" : " --user " + RedisCli.quoted(user);
+        // Replaces the --user option with "${REDIS_ADMIN:-current user}", and keeps the TLS options.
         String adminOptions =
                 " --user \"${REDIS_ADMIN:-" + (RedisCli.quoted(user).equals(user) ? user : "default") + "}\""
                         + cli.nodeOptions().substring(userOption.length());
@@ -64,6 +65,7 @@ enum AccessLevel {
         UnaryOperator<String> rewrite = command -> call.matcher(command)
                 .replaceAll(match ->
                         targetsSentinel(facts, match.group(1)) ? "$0" : "$1" + Matcher.quoteReplacement(adminOptions));
+        // A "decision" is a commented-out command: unwrap it, rewrite it, and comment it out again.
         String lines = fix.lines()
                 .map(line -> ShellText.isDecision(line)
                         ? ShellText.decision(rewrite.apply(ShellText.commandOf(line)))

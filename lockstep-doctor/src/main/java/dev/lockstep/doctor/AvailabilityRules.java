@@ -34,12 +34,13 @@ final class AvailabilityRules {
             Rule.ofConfig("nothing-to-evict", Set.of(INFO, SETTINGS), AvailabilityRules::nothingToEvict),
             Rule.ofConfig("clients-full", Set.of(INFO, SETTINGS), AvailabilityRules::clientsFull),
             Rule.ofConfig("no-free-connection", Set.of(), AvailabilityRules::lastConnectionTaken),
-            Rule.ofConfig("address-spreads", Set.of(), AvailabilityRules::addressSpreads),
+            Rule.ofConfig("address-spreads", Set.of(), AvailabilityRules::loadBalancedAddress),
             Rule.ofConfig("open-to-all", Set.of(SETTINGS), AvailabilityRules::openToAll),
             Rule.ofConfig("clocks-apart", Set.of(CLOCK), AvailabilityRules::clocksApart));
 
     private AvailabilityRules() {}
 
+    /** Covers three cases: no primary was ever found, a proxy cannot reach its backends, or a shard's primary is unreachable. */
     private static void noPrimary(ObservedFacts facts, Reporter reporter) {
 
         if (!facts.discoveryError().isEmpty()) {
@@ -70,10 +71,10 @@ final class AvailabilityRules {
                 continue;
             }
             boolean cluster = facts.isCluster();
-            boolean empty = shard.shard().slots().isEmpty();
+            boolean hasNoSlots = shard.shard().slots().isEmpty();
             String shardSuffix = !cluster
                     ? ""
-                    : empty
+                    : hasNoSlots
                             ? " of shard " + shard.name()
                             : " for slots " + SlotRange.text(shard.shard().slots());
 
@@ -82,11 +83,11 @@ final class AvailabilityRules {
                     .filter(server -> server.isPrimary() && server.info().is("loading", "1"))
                     .findFirst();
             reporter.add(
-                    empty ? Severity.WARN : Severity.ERROR, // without slots it has no keys either
+                    hasNoSlots ? Severity.WARN : Severity.ERROR, // without slots it has no keys either
                     primary == null ? shard.where() : primary.where(),
                     loading.map(server -> server.where() + " is loading its data, so no primary serves" + shardSuffix)
                             .orElse(NoPrimary.describe(shardSuffix, primary == null ? null : primary.node())),
-                    empty ? "No key is concerned" : NoPrimary.IMPACT,
+                    hasNoSlots ? "No key is concerned" : NoPrimary.IMPACT,
                     loading.map(server -> FixText.of(WriteCheck.LOADING_FIX))
                             .or(() -> OutageFixes.forUnreachablePrimary(facts, shard))
                             .orElse(FixText.of(NoPrimary.FIX)));
@@ -107,6 +108,7 @@ final class AvailabilityRules {
                 });
     }
 
+    /** Skips hidden replicas, which are unreachable only because they have a provider's internal address. */
     private static void replicaDown(ObservedFacts facts, Reporter reporter) {
         for (ShardServers shard : facts.shards()) {
             shard.replicas().stream()
@@ -139,7 +141,7 @@ final class AvailabilityRules {
                 .toString();
     }
 
-    /** What is the matter with a server that does not answer, in words that follow its name. */
+    /** Describes an unreachable server, as a phrase that follows its name. */
     static String describeUnreachable(boolean polled, @Nullable String problem) {
         return polled ? " does not answer: " + problem : " has not answered yet";
     }
@@ -209,7 +211,10 @@ final class AvailabilityRules {
         });
     }
 
-    /** The doctor needs two connections. With only one free, the server is reachable, and answers none of the doctor's questions. */
+    /**
+     * The health check needs two connections. If only one is free, topology polling succeeds, but the queries fail with the maxclients
+     * error.
+     */
     private static void lastConnectionTaken(ObservedFacts facts, Reporter reporter) {
         facts.servers()
                 .filter(server -> server.node().reachable()
@@ -231,7 +236,7 @@ final class AvailabilityRules {
                         "See which of them has the data, and take the other one out of the load balancer"));
     }
 
-    private static void addressSpreads(ObservedFacts facts, Reporter reporter) {
+    private static void loadBalancedAddress(ObservedFacts facts, Reporter reporter) {
         facts.servers()
                 .filter(server -> facts.trials().loadBalancedAddresses().contains(server.address()))
                 .forEach(server -> reporter.note(

@@ -39,7 +39,7 @@ public record BackupReport(
             "backup-upload-behind",
             "backup-stale");
 
-    /** A clock that is less ahead does no harm. */
+    /** How far in the future a backup's time may lie before it is reported. */
     private static final Duration MAX_CLOCK_SKEW = Duration.ofMinutes(5);
 
     /** For a backup without an upload. */
@@ -84,15 +84,15 @@ public record BackupReport(
             int gaps,
             List<String> damage) {}
 
-    /** The same with other findings. */
+    /** A copy with these findings instead. */
     public BackupReport withFindings(List<Finding> others) {
         return new BackupReport(folder, deployment, oldest, latest, ageSeconds, bytes, gaps, others, upload);
     }
 
     /**
-     * The same for a backup whose source no longer gets the application's writes.
+     * A copy with an added finding that the backup's source no longer receives the application's writes.
      *
-     * @param reason one sentence with what was seen, and then what to do
+     * @param reason one sentence with the observation, followed by the advice
      */
     public BackupReport asStale(String reason) {
         String[] sentences = reason.split("\\. ", 2);
@@ -111,7 +111,7 @@ public record BackupReport(
         return of(folder, content, null, maxAge, now);
     }
 
-    /** @param maxAge also how long an upload may fail, or be later than its lag allows */
+    /** @param maxAge how old the last sound moment may be. It also caps the tolerance for a failing or late upload */
     public static BackupReport of(
             String folder, Content content, @Nullable Upload upload, Duration maxAge, Instant now) {
         List<Finding> findings = new ArrayList<>();

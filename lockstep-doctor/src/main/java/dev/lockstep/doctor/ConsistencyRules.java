@@ -67,36 +67,37 @@ final class ConsistencyRules {
                 .limit(1)
                 .flatMap(primary -> primary.usersAndModules().usersWithQuotes().stream())
                 .toList();
-        FixText cure = new FixText();
+        FixText fixText = new FixText();
         if (fixes.stream().anyMatch(fix -> fix.kind() == Fix.Kind.USERS)) {
-            cure.add("After this, every user that can log in at the primary can log in at its replicas:");
+            fixText.add("After this, every user that can log in at the primary can log in at its replicas:");
         }
         for (Fix fix : fixes) {
             shard.all()
                     .filter(server -> server.address().equals(fix.node()))
-                    .forEach(server -> cure.add(
+                    .forEach(server -> fixText.add(
                             switch (fix.kind()) {
                                 case USERS -> server.withUserPersistStep(fix.line(), withQuotes);
                                 case SETTING -> server.withPersistStep(fix.line());
                                 case BY_HAND -> FixText.of(fix.line());
                             }));
         }
-        // A failing login may be all that has protected a replica from a primary that restarted empty.
+        // A failing login may be all that has kept a replica from syncing with a primary that restarted empty. If a
+        // replica may have more data, the commands are therefore commented out.
         long primaryKeys = shard.all().findFirst().map(Server::keys).orElse(0L);
         return shard.replicas().stream()
                 .filter(replica -> replica.info().is("master_link_status", "down")
-                        && (replica.keys() > 2 * primaryKeys || mayHaveMore(replica, shard.primary())))
+                        && (replica.keys() > 2 * primaryKeys || mayHaveDataMissingOnPrimary(replica, shard.primary())))
                 .findFirst()
                 .map(holder -> new FixText()
                         .addOptIn(
                                 "You must decide: " + holder.where() + " may have data that its primary lacks ("
                                         + holder.keys() + " keys against " + primaryKeys
                                         + "). To let it in, which replaces them by the primary's",
-                                cure))
-                .orElse(cure);
+                                fixText))
+                .orElse(fixText);
     }
 
-    private static boolean mayHaveMore(Server replica, @Nullable Server primary) {
+    private static boolean mayHaveDataMissingOnPrimary(Server replica, @Nullable Server primary) {
         ReplicationInfo replicaInfo = replica.node().info();
         ReplicationInfo primaryInfo = primary == null ? null : primary.node().info();
         if (replicaInfo == null || primaryInfo == null) {
@@ -128,7 +129,8 @@ final class ConsistencyRules {
                     && follows(replica.info(), primary.earlierInfo())
                     && replica.info().number("master_repl_offset", -1)
                             >= primary.earlierInfo().number("master_repl_offset", Long.MAX_VALUE);
-            // The counter alone proves nothing: it outlasts a full copy, and a former primary has one too.
+            // evicted_keys alone proves nothing: it survives a full sync, and may date from the node's time as a
+            // primary.
             long evictions = replica.info().number("evicted_keys", 0);
             boolean evicted = evictions > 0
                     && hasFewerKeys(replica.earlierInfo(), primary.earlierInfo())
@@ -210,7 +212,7 @@ final class ConsistencyRules {
         });
     }
 
-    /** Replicas get the functions of their primary, but the shards of a cluster tell each other nothing. */
+    /** Function libraries are replicated within a shard, but not between the shards of a cluster. */
     private static void functions(ObservedFacts facts, Reporter reporter) {
         List<Server> primaries = facts.shards().stream()
                 .flatMap(shard -> shard.all().limit(1))
@@ -222,15 +224,16 @@ final class ConsistencyRules {
         holders.forEach((name, holder) -> {
             for (Server primary : primaries) {
                 String code = primary.libraries().get(name);
-                String copy = holder.cliCommand("FUNCTION LIST LIBRARYNAME " + RedisCli.quoted(name) + " WITHCODE")
-                        + " | sed '1,/^library_code$/d' | " + primary.cliCommand("-x FUNCTION LOAD");
+                String copyCommand =
+                        holder.cliCommand("FUNCTION LIST LIBRARYNAME " + RedisCli.quoted(name) + " WITHCODE")
+                                + " | sed '1,/^library_code$/d' | " + primary.cliCommand("-x FUNCTION LOAD");
                 if (code == null) {
                     reporter.warn(
                             primary.where(),
                             "primary " + primary.where() + " lacks the function library " + name + " of "
                                     + holder.where(),
                             impact,
-                            copy);
+                            copyCommand);
                 } else if (!code.equals(holder.libraries().get(name))) {
                     reporter.warn(
                             primary.where(),
@@ -238,7 +241,8 @@ final class ConsistencyRules {
                                     + holder.where(),
                             impact,
                             FixText.ofOptIn(
-                                    "You must decide which is newer. To lose this server's code", copy + " REPLACE"));
+                                    "You must decide which is newer. To lose this server's code",
+                                    copyCommand + " REPLACE"));
                 }
             }
         });

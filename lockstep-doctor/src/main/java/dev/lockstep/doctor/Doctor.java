@@ -13,7 +13,7 @@ import java.util.List;
  */
 public final class Doctor {
 
-    /** What a user of the data nodes must be allowed to do so that every rule can be checked; in a cluster with functions also {@code +function|list}. */
+    /** The ACL permissions that the data nodes' user needs for all checks. A cluster with functions also needs {@code +function|list}. */
     public static final String RIGHTS =
             "+ping +info +config|get +time +command|info +acl|list +cluster|nodes +cluster|info +cluster|slots";
 

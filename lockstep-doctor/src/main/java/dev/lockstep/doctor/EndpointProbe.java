@@ -33,7 +33,10 @@ final class EndpointProbe {
 
     private static final long INTERVAL_NANOS = Duration.ofSeconds(5).toNanos();
 
-    /** A load balancer over two servers picks the other one this often in a row only once in thousands of times. */
+    /**
+     * After this many connections without a match, the address counts as moved. A random balancer over two servers does that once in about
+     * 4,000 tries.
+     */
     private static final int MAX_MISMATCHES = 12;
 
     /** The watcher treats an address as moved only after mismatches have been reported for half a second. */
@@ -41,13 +44,13 @@ final class EndpointProbe {
 
     private static final int THOROUGH_DIALS = 8;
 
-    /** Enough for a primary and two replicas by turns. */
+    /** Enough to cover a round-robin balancer over a primary and two replicas. */
     private static final int INITIAL_DIALS = 3;
 
     /** Enough keys to spread over the backends of a sharding proxy. */
     static final int PROXY_TEST_KEYS = 16;
 
-    /** For how many of those keys a proxy has reached no server, and its first error. */
+    /** The number of test keys for which a proxy reached no backend, and the first error. */
     record ProxyFailure(int failedKeys, String error) {}
 
     private final TopologyWatcher watcher;
@@ -97,6 +100,7 @@ final class EndpointProbe {
             checkedAtNanos = nowNanos;
             sampleConnections(primary, dials);
         }
+        // An endpoint without a run ID and a replication ID is taken for a proxy.
         proxyFailure = null;
         if (primary != null && primary.reachable() && primary.runId() == null && primary.info() == null) {
             checkedAtNanos = nowNanos;
@@ -137,11 +141,16 @@ final class EndpointProbe {
                 : "";
     }
 
+    /**
+     * Opens test connections, and compares each server reached with the known primary. Mixed results mean a load balancer, and a split
+     * brain if the other server is a primary too. No match at all means that the address has moved.
+     */
     private void sampleConnections(Node primary, int dials) {
         NodeAddress address = primary.address();
         int matches = 0;
         int mismatches = 0;
-        Standing other = Standing.UNTOLD;
+        // The role and replication state of a mismatching server, preferably a primary; UNTOLD until one is seen.
+        Standing otherServer = Standing.UNTOLD;
         while (matches + mismatches < dials || (matches == 0 && mismatches < MAX_MISMATCHES)) {
             String text = dial(address);
             if (text.isEmpty()) {
@@ -152,11 +161,11 @@ final class EndpointProbe {
                 matches++;
             } else {
                 mismatches++;
-                other = isPrimary(other) ? other : reported;
+                otherServer = isPrimary(otherServer) ? otherServer : reported;
             }
         }
         // At a load-balanced address, consecutive mismatches may be chance, unless they reach another primary.
-        boolean reachedOtherPrimary = isPrimary(other);
+        boolean reachedOtherPrimary = isPrimary(otherServer);
         splitBrainAddresses.clear();
         if (matches > 0 && reachedOtherPrimary) {
             splitBrainAddresses.add(address);
@@ -164,7 +173,7 @@ final class EndpointProbe {
         if (matches > 0 && mismatches > 0) {
             loadBalancedAddresses.add(address);
         } else if (matches == 0 && (reachedOtherPrimary || !loadBalancedAddresses.contains(address))) {
-            reportMoved(address, other.info());
+            reportMoved(address, otherServer.info());
         }
     }
 
@@ -187,6 +196,7 @@ final class EndpointProbe {
     private void reportMoved(NodeAddress address, @Nullable ReplicationInfo reported) {
         Node before = watcher.current().shards().get(0).primary();
         for (int i = 0; i < MAX_MISMATCHES && isStillPrimary(before); i++) {
+            // Reports a connection that reached an unexpected (false) server.
             watcher.landed(address, false, reported);
             LockSupport.parkNanos(REPORT_INTERVAL_NANOS);
         }

@@ -34,7 +34,7 @@ final class FactCollector {
     private final ServerInspector inspector;
     private final EndpointProbe endpointProbe;
 
-    /** @param certificates those that servers have shown so far */
+    /** @param certificates supplies the TLS certificates seen so far, by server */
     FactCollector(TopologyWatcher watcher, Supplier<Map<NodeAddress, CertificateValidity>> certificates) {
         this.watcher = watcher;
         this.certificates = certificates;
@@ -56,6 +56,7 @@ final class FactCollector {
         if (deployment.mode() != Deployment.Mode.CLUSTER) {
             queries.removeAll(Set.of(Query.CLUSTER_NODES, Query.CLUSTER_INFO, Query.FUNCTIONS));
         }
+        // Version 0 means that no primary has ever been found.
         String problem = topology.version() == 0 ? watcher.problem() : "";
         List<SentinelView> views = watcher.sentinels();
         NodeAddress namedPrimary = namedPrimary(views);

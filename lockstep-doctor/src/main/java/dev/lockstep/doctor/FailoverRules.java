@@ -96,6 +96,7 @@ final class FailoverRules {
         }
     }
 
+    /** Whether a replica has just been promoted: the topology has no primary yet, and exactly one node reports that role. */
     private static boolean hasJustTakenOver(ShardServers shard) {
         return shard.primary() == null
                 && shard.replicas().stream()
@@ -179,7 +180,7 @@ final class FailoverRules {
         }
     }
 
-    /** A failover makes a primary a replica, so it counts if it has replicas, even such as do not answer. */
+    /** The replicas, and the primaries that a failover could demote: those with any replica, reachable or not. */
     private static Stream<Server> possibleReplicas(ObservedFacts facts) {
         return facts.shards().stream()
                 .flatMap(shard -> shard.all()

@@ -4,7 +4,7 @@ import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.ServerVersion;
 import java.util.Map;
 
-/** Names and values from a server's reply, such as its {@code INFO} or its settings. A name that it does not know has no value. */
+/** Name-value pairs from a server's reply, such as {@code INFO} or {@code CONFIG GET}. A missing name yields an empty text. */
 record Fields(Map<String, String> values) {
 
     static final Fields NONE = new Fields(Map.of());
@@ -26,7 +26,7 @@ record Fields(Map<String, String> values) {
         return value.equals(values.get(name));
     }
 
-    /** A whole number; {@code otherwise} if there is none. */
+    /** The value as a number; {@code defaultValue} if it is missing or not numeric. */
     long number(String name, long defaultValue) {
         try {
             return Long.parseLong(text(name));

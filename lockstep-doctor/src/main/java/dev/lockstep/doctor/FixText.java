@@ -17,14 +17,14 @@ final class FixText {
 
     private final List<String> lines = new ArrayList<>();
 
-    /** Printed after all other lines, one for each server. */
+    /** The instructions that make each server's changes survive a restart. They are printed after all other lines. */
     private final Map<Location, Keeping.PersistStep> persistSteps = new LinkedHashMap<>();
 
     static FixText of(String text) {
         return new FixText().add(text);
     }
 
-    /** Concatenates the cures of a stream. */
+    /** Concatenates the fixes of a stream. */
     static Collector<FixText, ?, FixText> joining() {
         return Collector.of(FixText::new, FixText::add, FixText::add);
     }
@@ -51,7 +51,7 @@ final class FixText {
         return this;
     }
 
-    /** Appends another cure. */
+    /** Appends another fix. */
     FixText add(FixText other) {
         lines.addAll(other.lines);
         other.persistSteps.values().forEach(this::persist);
@@ -70,7 +70,7 @@ final class FixText {
         return this;
     }
 
-    /** Appends another cure, whose commands become choices. */
+    /** Appends another fix, with its commands commented out. */
     FixText addOptIn(String caveat, FixText commands) {
         commands.persistSteps.values().forEach(this::persist);
         return addOptIn(caveat, String.join("\n", commands.lines));

@@ -40,11 +40,12 @@ public record HiddenReplica(
             // In a failover nobody lists it, and it may be the very server to which the address leads next.
             return Optional.of(new HiddenReplica(null, null));
         }
-        long lag = Math.max(0, primaryInfo.position().offset() - listed.get().offset());
-        return shard.hasInStep(node) ? Optional.of(new HiddenReplica(listed.get(), lag)) : Optional.empty();
+        long lagBytes =
+                Math.max(0, primaryInfo.position().offset() - listed.get().offset());
+        return shard.hasInStep(node) ? Optional.of(new HiddenReplica(listed.get(), lagBytes)) : Optional.empty();
     }
 
-    /** A server that refuses a login or a command is there, and its refusal is worth a finding. */
+    /** False for a server that rejects a login or a command: it is reachable, and its error should be reported. */
     private static boolean isNeverReached(Node node) {
 
         return !node.reachable()

@@ -19,12 +19,12 @@ record KnownBug(
         boolean affectsSentinels,
         String description) {
 
-    private static final String TRUNCATED =
+    private static final String AOF_TRUNCATION_TEXT =
             "If it dies while it writes a transaction to its file, writes after the restart may be lost in the next one";
 
-    private static final String SKIPPED =
+    private static final String AOF_SKIPPED_COMMANDS_TEXT =
             "If its default user is restricted, it silently leaves out commands of its append-only file when it starts";
-    private static final String STALLS = "Connections may stall";
+    private static final String STALLED_CONNECTIONS_TEXT = "Connections may stall";
 
     static final List<KnownBug> ALL = List.of(
             redis(
@@ -52,19 +52,19 @@ record KnownBug(
                     "A slot that was moved may go back to its former node in a later failover, or when a node joins"),
             redis("7.2.3", KnownBug::replicates, "Replicas keep deleted files open, until their disk is full"),
             redis("7.2.6", KnownBug::isClustered, "Nodes of a cluster may crash"),
-            redis("8.2.7", KnownBug::replicates, STALLS),
+            redis("8.2.7", KnownBug::replicates, STALLED_CONNECTIONS_TEXT),
             redis("8.6.2", KnownBug::replicates, "A replica may crash during a full copy"),
-            redis("8.6.4", KnownBug::replicates, STALLS),
-            rareInValkey("8.0.11", enabled("appendonly"), TRUNCATED),
-            rareInValkey("8.0.11", enabled("appendonly"), SKIPPED),
+            redis("8.6.4", KnownBug::replicates, STALLED_CONNECTIONS_TEXT),
+            rareInValkey("8.0.11", enabled("appendonly"), AOF_TRUNCATION_TEXT),
+            rareInValkey("8.0.11", enabled("appendonly"), AOF_SKIPPED_COMMANDS_TEXT),
             rareInValkey(
                     "8.1.2",
                     KnownBug::replicates,
                     "While clients are paused, as in a planned failover, some commands may be executed all the same"),
-            rareInValkey("8.1.10", enabled("appendonly"), TRUNCATED),
-            rareInValkey("8.1.10", enabled("appendonly"), SKIPPED),
-            rareInValkey("9.0.6", enabled("appendonly"), TRUNCATED),
-            rareInValkey("9.0.6", enabled("appendonly"), SKIPPED),
+            rareInValkey("8.1.10", enabled("appendonly"), AOF_TRUNCATION_TEXT),
+            rareInValkey("8.1.10", enabled("appendonly"), AOF_SKIPPED_COMMANDS_TEXT),
+            rareInValkey("9.0.6", enabled("appendonly"), AOF_TRUNCATION_TEXT),
+            rareInValkey("9.0.6", enabled("appendonly"), AOF_SKIPPED_COMMANDS_TEXT),
             rareInValkey(
                     "9.1.1",
                     enabled("dual-channel-replication-enabled"),

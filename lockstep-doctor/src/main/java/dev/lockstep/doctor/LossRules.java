@@ -26,9 +26,9 @@ final class LossRules {
     private static final long ACK_AGE_WARNING_SECONDS = 10;
     /** How long a replica should be able to stay disconnected without needing a full sync. */
     private static final long ABSENCE_SECONDS = 60;
-    /** The length of a short loss of the connection, which shows only by the full copy that follows. */
+    /** If the backlog cannot cover even this short a disconnect, the finding is a warning rather than a note. */
     private static final long BRIEF_DISCONNECT_SECONDS = 5;
-    /** Less than this is copied in some seconds. */
+    /** Above this size a full sync takes more than a few seconds, so a small backlog is a warning too. */
     private static final long LARGE_DATASET_BYTES = 1L << 30;
 
     static final List<Rule> ALL = List.of(
@@ -36,7 +36,7 @@ final class LossRules {
             Rule.ofConfig("no-replica", Set.of(INFO), LossRules::noReplica).withStartupGrace(),
             Rule.ofState("replica-behind", Set.of(), LossRules::replicaBehind).withStartupGrace(),
             Rule.ofConfig("empty-restart", Set.of(INFO, SETTINGS), LossRules::emptyRestart),
-            Rule.ofConfig("no-fence", Set.of(INFO, SETTINGS), LossRules::noFence),
+            Rule.ofConfig("no-fence", Set.of(INFO, SETTINGS), LossRules::noMinReplicasToWrite),
             Rule.ofConfig("backlog-small", Set.of(INFO, SETTINGS), LossRules::backlogSmall),
             Rule.ofConfig("replica-buffer-small", Set.of(INFO, SETTINGS), LossRules::replicaBufferSmall),
             Rule.ofConfig("replication-timeout-short", Set.of(SETTINGS), LossRules::replicationTimeoutShort));
@@ -126,16 +126,16 @@ final class LossRules {
                         + info.primary() + ")");
     }
 
-    /** The end of a sentence about a replica that keeps asking for copies and has loaded none; empty for any other. */
+    /** A phrase to append to a message if the replica keeps requesting full syncs and has loaded none; otherwise empty. */
     static String describeFailingFullSyncs(ShardServers shard, Server replica) {
         Server primary = shard.primary();
         ReplicationInfo primaryInfo = primary == null ? null : primary.node().info();
         if (primaryInfo == null) {
             return "";
         }
-        boolean waits = primaryInfo.replicas().stream()
+        boolean hasAcknowledgedNothing = primaryInfo.replicas().stream()
                 .anyMatch(attached -> attached.address().equals(replica.address()) && attached.offset() == 0);
-        return waits && shard.hasRepeatedFullSyncs()
+        return hasAcknowledgedNothing && shard.hasRepeatedFullSyncs()
                 ? "; it has not loaded a full copy, and its primary has begun " + shard.fullSyncs() + " of them"
                 : "";
     }
@@ -155,13 +155,13 @@ final class LossRules {
                     FixText fix = FixText.of(
                                     "Start each server through guard.sh (docs/guard.md). No server shows that it is guarded, so then accept this finding with --accept empty-restart.\n"
                                             + "Or turn persistence on, which needs room on the disks, and a fork of each server.")
-                            .add(facts.targets(primary).fixFor(RecommendedSettings.APPENDONLY));
+                            .add(facts.recommendedSettings(primary).fixFor(RecommendedSettings.APPENDONLY));
                     reporter.add(
                             autoRestarted ? Severity.ERROR : Severity.WARN, primary.where(), observed, impact, fix);
                 });
     }
 
-    private static void noFence(ObservedFacts facts, Reporter reporter) {
+    private static void noMinReplicasToWrite(ObservedFacts facts, Reporter reporter) {
         facts.primaries()
                 .filter(primary -> !primary.onlineReplicas().isEmpty()
                         && primary.settings().number("min-replicas-to-write", 0) == 0)
@@ -177,20 +177,20 @@ final class LossRules {
 
     private static void backlogSmall(ObservedFacts facts, Reporter reporter) {
         facts.primaries().forEach(primary -> {
-            long backlog = primary.settings().number("repl-backlog-size", Long.MAX_VALUE);
-            if (backlog / ABSENCE_SECONDS < primary.writeBytesPerSecond()) {
-                boolean serious = backlog / BRIEF_DISCONNECT_SECONDS < primary.writeBytesPerSecond()
+            long backlogBytes = primary.settings().number("repl-backlog-size", Long.MAX_VALUE);
+            if (backlogBytes / ABSENCE_SECONDS < primary.writeBytesPerSecond()) {
+                boolean serious = backlogBytes / BRIEF_DISCONNECT_SECONDS < primary.writeBytesPerSecond()
                         || primary.info().number("used_memory", 0) > LARGE_DATASET_BYTES;
                 reporter.add(
                         serious ? Severity.WARN : Severity.NOTE,
                         primary.where(),
                         "primary " + primary.where() + " has too small a backlog: repl-backlog-size is "
-                                + Server.formatBytes(backlog) + ", and it writes "
+                                + Server.formatBytes(backlogBytes) + ", and it writes "
                                 + Server.formatBytes(primary.writeBytesPerSecond())
                                 + " a second",
-                        "A replica that was away for " + backlog / Math.max(1, primary.writeBytesPerSecond())
+                        "A replica that was away for " + backlogBytes / Math.max(1, primary.writeBytesPerSecond())
                                 + " s has to copy everything, and cannot take over meanwhile",
-                        largerBacklogFix(primary, backlog, 2 * ABSENCE_SECONDS * primary.writeBytesPerSecond()));
+                        largerBacklogFix(primary, backlogBytes, 2 * ABSENCE_SECONDS * primary.writeBytesPerSecond()));
             }
         });
     }
@@ -237,7 +237,10 @@ final class LossRules {
         });
     }
 
-    /** A replica measures its own timeout against the pings of its primary, and any server of the shard may become that. */
+    /**
+     * A replica's repl-timeout must exceed its primary's ping period. Any server may become the primary, so the shard's longest period
+     * counts.
+     */
     private static void replicationTimeoutShort(ObservedFacts facts, Reporter reporter) {
         for (ShardServers shard : facts.shards()) {
             shard.all()

@@ -1,10 +1,10 @@
 package dev.lockstep.doctor;
 
 /**
- * A rule that could not be applied to a server.
+ * A health check rule that could not be evaluated for a server.
  *
- * @param code names the rule
+ * @param code the rule's code, such as {@code no-replica}
  * @param where the server
- * @param why what it answered, and the right that is missing if it is one
+ * @param why the reason, such as the server's error reply or a missing ACL permission
  */
 public record NotChecked(String code, String where, String why) {}

@@ -98,7 +98,10 @@ public final class Observation implements AutoCloseable {
         return snapshot(facts, Rule.evaluate(Rule.stateRules(), facts));
     }
 
-    /** As {@link #snapshot}, without brief states such as a late answer or a moving slot: each finding held a second earlier too. */
+    /**
+     * As {@link #snapshot}, but reports only findings that two checks one second apart both show. This filters out transient states, such
+     * as a late reply or a migrating slot.
+     */
     public Snapshot settledSnapshot() {
         ObservedFacts first = collectFacts(Rule.stateRules(), false);
         if (Rule.evaluate(Rule.stateRules(), first).isEmpty() && mayMissAReplica(first)) {

@@ -46,7 +46,7 @@ record ObservedFacts(
     }
 
     /** The recommended settings of this server's shard. */
-    RecommendedSettings targets(Server server) {
+    RecommendedSettings recommendedSettings(Server server) {
         return new RecommendedSettings(shards.stream()
                 .filter(shard -> shard.name().equals(server.where().shard()))
                 .findFirst()
@@ -54,7 +54,7 @@ record ObservedFacts(
     }
 
     WriteCheck writeCheck(Server server) {
-        return new WriteCheck(server, targets(server));
+        return new WriteCheck(server, recommendedSettings(server));
     }
 
     Stream<QueryStatus> queryStatuses() {
@@ -62,7 +62,7 @@ record ObservedFacts(
                 servers().map(Server::queryStatus), sentinels.stream().map(Sentinel::queryStatus));
     }
 
-    /** Without the servers that are down, which have findings of their own. */
+    /** The query results of all servers except those that are down, which are reported separately. */
     Stream<QueryStatus> queryStatusesOfRunning() {
         return Stream.concat(
                 servers()
@@ -104,7 +104,7 @@ record ObservedFacts(
                         !deployment.addressTranslation().apply(address).equals(address));
     }
 
-    /** The primary that a replica's INFO or a sentinel's group names. */
+    /** The primary's address in a replica's INFO (master_host, master_port) or in SENTINEL MASTER (ip, port). */
     private static Stream<NodeAddress> addresses(Fields fields) {
         return Stream.of(List.of("master_host", "master_port"), List.of("ip", "port"))
                 .filter(names -> !fields.text(names.get(0)).isEmpty() && fields.number(names.get(1), 0) > 0)

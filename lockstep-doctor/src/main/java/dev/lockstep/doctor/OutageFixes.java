@@ -48,7 +48,7 @@ final class OutageFixes {
                 .toString();
     }
 
-    /** The ways back to a primary for a shard whose primary does not serve; empty if none is known. */
+    /** The options for restoring a shard whose primary is unreachable; empty if none is known. */
     static Optional<FixText> forUnreachablePrimary(ObservedFacts facts, ShardServers shard) {
         Server primary = shard.primary();
         if (primary == null || primary.node().reachable()) {
@@ -60,6 +60,8 @@ final class OutageFixes {
             List<Server> replicas = shard.replicas().stream()
                     .filter(replica -> replica.node().reachable() && replica.keys() >= 0)
                     .toList();
+            // Suggest a promotion only if the primary may be dead and no replica has taken over. Prefer a replica with
+            // keys, then the highest offset.
             return !dead || replicas.stream().anyMatch(Server::isPrimary)
                     ? Optional.empty()
                     : replicas.stream()

@@ -44,10 +44,11 @@ final class PromotionCommands {
                         .mapToLong(sentinel -> sentinel.view().configEpoch())
                         .max()
                         .orElse(0);
+        // a sentinel would count its own hello as another sentinel
         return all.stream()
                 .filter(sentinel -> !primary.equals(sentinel.namedPrimary()))
                 .flatMap(receiver -> all.stream()
-                        .filter(sender -> !sender.equals(receiver)) // it would count itself as a further sentinel
+                        .filter(sender -> !sender.equals(receiver))
                         .limit(1)
                         .map(sender -> hello(facts, sender, receiver, primary, epoch)))
                 .collect(Collectors.joining("\n"));
@@ -55,6 +56,7 @@ final class PromotionCommands {
 
     private static String hello(
             ObservedFacts facts, Sentinel sender, Sentinel receiver, NodeAddress primary, long epoch) {
+        // The sender's host, port, run ID and epoch; then the master name, and the primary's host, port and epoch.
         String message = String.join(
                 ",",
                 sender.address().host(),

@@ -26,12 +26,12 @@ record RecommendedSettings(ShardServers shard) {
             "maxmemory-policy",
             "To change whether these servers delete keys or refuse writes when their memory is full");
 
-    /** The target value of a setting in which the servers should be alike; usually the primary's. */
+    /** The recommended value of a setting that should be the same on all servers of the shard; usually the primary's value. */
     String valueFor(String name, Server server) {
         Server reference = shard.all().findFirst().orElse(server);
         if (name.equals(APPENDONLY)) { // never recommend turning an AOF off
-            boolean any = shard.all().anyMatch(each -> each.settings().is(APPENDONLY, "yes"));
-            return any
+            boolean anyUsesAof = shard.all().anyMatch(each -> each.settings().is(APPENDONLY, "yes"));
+            return anyUsesAof
                             || (hasNoPersistence(reference)
                                     && !reference.onlineReplicas().isEmpty())
                     ? "yes"
@@ -49,7 +49,7 @@ record RecommendedSettings(ShardServers shard) {
         return server.settings().is("save", "") && server.settings().is(APPENDONLY, "no");
     }
 
-    /** The lines for the servers that have another value; empty if none has. */
+    /** The CONFIG SET commands for the servers that differ from the recommended value; empty if none does. */
     FixText fixFor(String name) {
         FixText lines = shard.all()
                 .filter(server -> server.settings().values().containsKey(name)

@@ -31,13 +31,13 @@ public record Report(
         int answered = (int) facts.queryStatusesOfRunning()
                 .filter(each -> !each.hasAllFailed())
                 .count();
-        List<Finding> pastable = findings.stream()
+        List<Finding> withAdminCommands = findings.stream()
                 .map(finding -> finding.withCure(AccessLevel.withAdminUser(facts, finding.cure())))
                 .toList();
         return new Report(
                 given.toString(),
                 answered,
-                pastable,
+                withAdminCommands,
                 UncheckedRules.of(rules, facts),
                 facts.topology().unkeptPromises());
     }

@@ -62,6 +62,8 @@ final class SentinelRules {
                             "Do not reset a sentinel now: without a primary to ask, it would forget the replicas for good")
                     .toString();
         }
+        // A reset is safe only if every server is reachable; otherwise its commands are commented out. cure() is the
+        // advice text.
         if (electorate.replaced() > 0
                 && electorate.silent() == 0
                 && facts.topology().shards().stream().flatMap(Shard::nodes).allMatch(Node::reachable)) {
@@ -78,7 +80,7 @@ final class SentinelRules {
         return fix.toString();
     }
 
-    /** Sentinels list a replica for ever, also one that another has replaced. Empty without sentinels. */
+    /** The fix that makes the sentinels forget a removed replica, which they would otherwise list forever. Empty without sentinels. */
     static String forgetReplicaFix(ObservedFacts facts) {
         if (facts.sentinels().isEmpty()) {
             return "";
@@ -91,7 +93,7 @@ final class SentinelRules {
                         resetCommands);
     }
 
-    /** The lines that reset the sentinels that answer; empty while the primary does not. */
+    /** The SENTINEL RESET commands for the reachable sentinels; empty while the primary is unreachable. */
     private static String resetCommands(ObservedFacts facts) {
         List<NodeAddress> answering = facts.sentinels().stream()
                 .filter(sentinel -> sentinel.view().reachable())
@@ -105,7 +107,7 @@ final class SentinelRules {
                 .collect(Collectors.joining("\n"));
     }
 
-    /** One sentinel that could get a failover agreed upon is enough: it has asked the others. */
+    /** Reports only if SENTINEL CKQUORUM fails at every sentinel, since one sentinel with a quorum can run a failover. */
     private static void noQuorum(ObservedFacts facts, Reporter reporter) {
         if (facts.sentinels().stream()
                 .noneMatch(sentinel -> sentinel.quorumError().isEmpty())) {
@@ -176,7 +178,7 @@ final class SentinelRules {
         }
     }
 
-    /** SENTINEL CKQUORUM counts such a sentinel, since it answers pings. */
+    /** Finds sentinels whose ACL denies vote requests. SENTINEL CKQUORUM misses this, since they still answer pings. */
     private static void cannotVote(ObservedFacts facts, Reporter reporter) {
         for (Sentinel sentinel : facts.sentinels()) {
             String user = facts.trials().nonVotingSentinels().get(sentinel.address());
@@ -194,7 +196,9 @@ final class SentinelRules {
         }
     }
 
-    /** A sentinel reports an unwritable file only when it writes, and the doctor changes no file. */
+    /**
+     * Always adds a note with a manual test: a sentinel reports an unwritable file only when it writes, and health checks are read-only.
+     */
     private static void configFileWritable(ObservedFacts facts, Reporter reporter) {
         String lines = facts.sentinels().stream()
                 .filter(sentinel -> sentinel.view().reachable())
@@ -249,7 +253,7 @@ final class SentinelRules {
                 .mapToLong(sentinel -> sentinel.masterFields().number(name, 0))
                 .sorted()
                 .toArray();
-        long median = values[(values.length - 1) / 2]; // of two, the one that lets a failover begin
+        long median = values[(values.length - 1) / 2]; // the lower median, which favours a failover
         boolean unfit = name.equals(DOWN_AFTER) && (median > MAX_DOWN_AFTER_MILLIS || median <= SLOW_TO_CONNECT_MILLIS);
         return Long.toString(unfit ? RECOMMENDED_DOWN_AFTER_MILLIS : median);
     }

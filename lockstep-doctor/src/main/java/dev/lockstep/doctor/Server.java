@@ -44,7 +44,7 @@ record Server(
         @Nullable SlotTable slots,
         boolean clusterDown) {
 
-    /** Enough for a first full copy of not much data, and for sentinels to make a former primary a replica. */
+    /** Long enough for the first full sync of a small dataset, and for the sentinels to demote a former primary. */
     private static final long STARTUP_GRACE_SECONDS = 20;
 
     static Server withoutReplies(Node node, RedisCli cli, QueryStatus status) {
@@ -141,22 +141,22 @@ record Server(
         return Keyspace.totalKeys(Keyspace.of(info.values()));
     }
 
-    /** A line for a shell that has this server carry out a command. */
+    /** The redis-cli command line that runs a command on this server. */
     String cliCommand(String command) {
         return cli.at(address(), command);
     }
 
-    /** A line for a shell that changes a setting of this server, and the step that keeps the change over a restart. */
+    /** A fix with the CONFIG SET command, and the instructions that make the change survive a restart. */
     FixText configSetFix(String name, String value) {
         String command = "CONFIG SET " + name + " " + RedisCli.quoted(value);
-        // With -e a refusal ends the line, which would else wait in vain.
+        // With -e, redis-cli fails on an error reply, so that the wait for the AOF is skipped.
         return name.equals(RecommendedSettings.APPENDONLY)
                 ? FixText.of(cliCommand("-e " + command) + " && " + Keeping.waitForAofCommand(this))
                         .persist(Keeping.forServer(this, true))
                 : withPersistStep(cliCommand(command));
     }
 
-    /** A line that changes this server, and the step that keeps the change over a restart. */
+    /** A fix with this command line, and the instructions that make the change survive a restart. */
     FixText withPersistStep(String change) {
         return FixText.of(change).persist(Keeping.forServer(this, false));
     }
@@ -181,7 +181,7 @@ record Server(
                 : FixText.of(change + " && " + cliCommand("ACL SAVE"));
     }
 
-    /** A size as settings take it, rounded up. */
+    /** A size in configuration syntax, such as {@code 64mb}, rounded up. */
     static String megabytes(long bytes) {
         return (bytes / (1 << 20) + 1) + "mb";
     }

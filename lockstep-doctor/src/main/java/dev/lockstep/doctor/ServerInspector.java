@@ -132,7 +132,7 @@ final class ServerInspector {
                 connection(node.address(), watcher::connect), where, node, queries, MAX_CONNECT_ATTEMPTS);
     }
 
-    /** The answers of another server would be blamed on this one, so a connection that has reached another is replaced. */
+    /** Queries the node. If the connection has reached a different server, as behind a load balancer, reconnects and tries again. */
     private CompletableFuture<Server> inspectDataNode(
             AdminConnection connection, Location where, Node node, Set<Query> queries, int attemptsLeft) {
         Set<Query> unsupported = ConcurrentHashMap.newKeySet();
@@ -247,7 +247,7 @@ final class ServerInspector {
                     Map<String, String> code = new HashMap<>();
                     for (Object library : reply) {
                         if (library instanceof List<?> fields) {
-                            // A copy by redis-cli ends with a further line break.
+                            // Stripped, because code that was copied with redis-cli has an extra trailing newline.
                             code.put(
                                     valueAfter("library_name", fields),
                                     valueAfter("library_code", fields).strip());

@@ -11,7 +11,7 @@ public enum Severity {
     /** Something does not work now, or a failover cannot succeed. */
     ERROR;
 
-    /** Whether one of these findings is at least so bad. */
+    /** Whether any of these findings has at least this severity. */
     public boolean isReached(List<Finding> findings) {
         return findings.stream().anyMatch(finding -> finding.severity().compareTo(this) >= 0);
     }

@@ -21,6 +21,7 @@ record SlotAnomalies(Map<String, BitSet> migrating, Map<String, BitSet> disputed
         Map<String, BitSet> migrating = new TreeMap<>();
         Map<String, BitSet> disputed = new TreeMap<>();
         BitSet rangeStarts = new BitSet();
+        // borders() are the slots at which the owner changes, and open() the slots being migrated or imported.
         tables.forEach((node, table) -> {
             table.borders().forEach(rangeStarts::set);
             if (!table.open().isEmpty()) {
@@ -28,6 +29,8 @@ record SlotAnomalies(Map<String, BitSet> migrating, Map<String, BitSet> disputed
             }
         });
         rangeStarts.set(SlotRange.ALL.size());
+        // Within each range between two borders, every node reports a single owner, so checking its first slot is
+        // enough.
         for (int slot = 0, end; (end = rangeStarts.nextSetBit(slot + 1)) > 0; slot = end) {
             String majorityOwner = majorityOwner(tables, slot);
             for (Map.Entry<String, SlotTable> node : tables.entrySet()) {

@@ -43,6 +43,8 @@ record SplitBrainFix(ObservedFacts facts, List<Server> primaries) {
             return false;
         }
         long offset = own.position().offset();
+        // Either the other server forked from this one, or the reverse. history() is the replication ID,
+        // parentHistory() the previous ID, and parentCut() the fork offset.
         boolean replaced = own.position().history().equals(theirs.parentHistory()) && offset <= theirs.parentCut();
         boolean promoted = theirs.position().history().equals(own.parentHistory())
                 && offset <= own.parentCut()
@@ -74,7 +76,7 @@ record SplitBrainFix(ObservedFacts facts, List<Server> primaries) {
         return fix.add(PromotionCommands.PERSIST_ROLES_ADVICE);
     }
 
-    /** The sentinels first: they would turn the winner into a replica of the server that they name. */
+    /** Updates the sentinels first, or they would make the chosen server a replica of the primary that they still name. */
     private FixText makePrimary(Server winner) {
         FixText lines = new FixText().add(PromotionCommands.announceToSentinels(facts, winner.address()));
         primaries.stream()

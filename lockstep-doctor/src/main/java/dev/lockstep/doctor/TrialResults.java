@@ -47,7 +47,7 @@ record TrialResults(
                 probe.proxyFailure());
     }
 
-    /** Tries the servers that have answered. */
+    /** Runs the login, anonymous access and vote tests on the servers that have replied. */
     static TrialResults run(
             Trials trials,
             List<ShardServers> shards,

@@ -26,7 +26,7 @@ final class UncheckedRules {
             "backlog-small",
             "replica-buffer-small");
 
-    /** These cannot check a replica that is down either. */
+    /** The rules that query the replicas themselves, and so cannot check an unreachable replica. */
     private static final Set<String> RULES_QUERYING_REPLICAS = Set.of(
             "replica-lacks-keys",
             "passwords-differ",
@@ -40,7 +40,7 @@ final class UncheckedRules {
             "clocks-apart",
             "one-host");
 
-    /** These find nothing without sentinels or a cluster, whatever a server would answer. */
+    /** The rules that apply only to Sentinel groups or clusters. */
     private static final Set<String> NON_STANDALONE_RULES = Set.of(
             "few-primaries",
             "node-timeout",
@@ -64,12 +64,12 @@ final class UncheckedRules {
             "replica-buffer-small", "client-output-buffer-limit",
             "replication-timeout-short", "repl-timeout");
 
-    /** A tool that follows the stream announces the port 0, and is no server. */
+    /** Excludes port 0, which is announced by tools that only consume the replication stream. */
     private static final Pattern REPLICA_LINE = Pattern.compile("ip=([^,\\s]+),port=([1-9]\\d{0,4}),");
 
     private UncheckedRules() {}
 
-    /** One reason for each rule and place. */
+    /** Returns at most one entry per rule and server. */
     static List<NotChecked> of(List<Rule> rules, ObservedFacts facts) {
         boolean managed = ManagedService.isDetected(facts);
         List<NotChecked> all = new ArrayList<>();

@@ -22,9 +22,9 @@ record WriteCheck(Server server, RecommendedSettings recommended) {
     private static final String AOF_REWRITE_STATUS = "aof_last_bgrewrite_status";
 
     /**
-     * Why writes are refused.
+     * One reason why writes are rejected, with its fix.
      *
-     * @param error begins with the first word of the error that callers get
+     * @param error a description that starts with the Redis error code, such as {@code OOM}
      */
     record Refusal(String error, FixText fix) {}
 
@@ -123,7 +123,7 @@ record WriteCheck(Server server, RecommendedSettings recommended) {
         return server.info().is("aof_enabled", "1") && server.info().is(AOF_WRITE_STATUS, "err");
     }
 
-    /** The memory that counts; buffers of replicas do not. */
+    /** The memory that counts towards maxmemory, which excludes replica buffers. */
     long usedBytes() {
         return server.info().number("used_memory", 0) - server.info().number("mem_not_counted_for_evict", 0);
     }

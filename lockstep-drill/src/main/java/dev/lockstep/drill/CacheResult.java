@@ -29,10 +29,11 @@ public record CacheResult(
      * @param commits committed transactions
      * @param failures calls that ended with an exception, by reason
      * @param allowed stale reads that the cache's consistency level permits
-     * @param part the latency that the cache added to transactions
+     * @param part the cache's part of a transaction's latency
      * @param fromReplica reads that loaded their row from a database replica; they are checked like all others
-     * @param excused stale reads among those that are not violations: an older release returned them, or an eventually consistent
-     *     ({@code SOON_EQUAL}) cache counted them as replica reads while its process could reach only the replica
+     * @param excused stale reads from a database replica that do not count as violations. There are two cases: the process ran an older
+     *     Lockstep release; or the process could reach only the replica, and its eventually consistent ({@code SOON_EQUAL}) cache counted
+     *     the read as a replica read
      * @param nearHits reads served by a near cache
      * @param refreshes values that were reloaded before they expired
      * @param refused transactions that failed after writers were {@linkplain DatabaseOutage#dueNanos expected} to have recovered from a
@@ -52,7 +53,7 @@ public record CacheResult(
             long refreshes,
             long refused) {
 
-        /** Without excused reads, near hits, refreshes and refusals. */
+        /** Creates statistics in which {@code excused}, {@code nearHits}, {@code refreshes} and {@code refused} are 0. */
         public Figures(
                 long reads,
                 double hits,
@@ -65,7 +66,7 @@ public record CacheResult(
             this(reads, hits, calmHits, commits, failures, allowed, part, fromReplica, 0, 0, 0, 0);
         }
 
-        /** Without reads from a replica. */
+        /** Creates statistics in which {@code fromReplica} and all later components are 0. */
         public Figures(
                 long reads,
                 double hits,

@@ -24,7 +24,7 @@ public final class Campaign {
      * The result of one seed.
      *
      * @param headline the result in one sentence, or why there is none
-     * @param controls the results of the controls, in sentences; empty if there is no result
+     * @param controls the results of the clients or caches that ran only for comparison, in sentences; empty if there is no result
      * @param faults the kinds of the injected faults in their order, separated by commas
      * @param command the command line that repeats the drill
      */
@@ -69,6 +69,7 @@ public final class Campaign {
 
     Campaign(DrillSettings settings, int count, Path folder, Runner runner) {
         this(settings.seed(), count, folder, seed -> plan(settings.withSeed(seed), runner));
+        // The "story" is the default drill, whose fault schedule is fixed.
         DrillSettings.require(!settings.isStory(), "the default drill has no other seeds; give a seed or a duration");
     }
 

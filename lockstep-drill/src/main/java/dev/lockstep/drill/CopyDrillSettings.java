@@ -12,8 +12,11 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings of a copy drill, the fault-injection test of {@code sync}. Equal settings produce the same fault schedule and the same
- * writes.
+ * The settings of a copy drill: the fault-injection test of {@code sync}, which copies one Redis deployment to another. Equal settings
+ * produce the same fault schedule and the same writes.
+ *
+ * <p>By default, one process copies by PSYNC, and the topologies and faults can be chosen. In the two variants, {@link #withoutPsync} and
+ * {@link #withMembers}, they must keep their defaults.
  *
  * @param source the topology of the source; null to let the seed decide
  * @param target the topology of the target; null to let the seed decide
@@ -24,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * @param keys the number of keys in the source before the copy begins, 1,000 to 10,000,000
  * @param serverBin the redis-server or valkey-server to run; null for the bundled one
  * @param changes how a source that refuses PSYNC reports changed keys; null for a source that allows PSYNC
- * @param members the number of processes that share the copy, 1 to 8
+ * @param members the number of processes that share the work of copying, 1 to 8
  */
 public record CopyDrillSettings(
         @Nullable Kind source,
@@ -156,6 +159,7 @@ public record CopyDrillSettings(
         faults = EnumSet.copyOf(faults);
     }
 
+    /** Whether the fault applies to at least one permitted pair of topologies. Null permits any topology. */
     private static boolean isApplicable(CopyFault fault, @Nullable Kind source, @Nullable Kind target) {
         return Arrays.stream(Kind.values())
                 .filter(from -> source == null || source == from)
@@ -237,8 +241,8 @@ public record CopyDrillSettings(
     }
 
     /**
-     * The same with several members, and a source cluster of two shards for each. Such a drill has a fixed set of faults for every 20 s.
-     * They overlap, and the seed decides their order and the kind of the target.
+     * Returns these settings with several members (copying processes). The source is then a cluster with two shards per member. A fixed set
+     * of overlapping faults is injected every 20 s; the seed decides their order and the topology of the target.
      *
      * @throws IllegalArgumentException if faults or kinds of deployments were chosen, or the source refuses PSYNC
      */

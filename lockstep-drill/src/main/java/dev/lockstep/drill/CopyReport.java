@@ -13,6 +13,9 @@ import java.util.stream.Collectors;
 
 /**
  * Renders the result of a copy drill (the fault-injection test of {@code sync}) as a self-contained HTML page with light and dark themes.
+ *
+ * <p>In the page's wording, a <em>copier</em> is a process that copies, a <em>judge</em> is an independent check of the copy, the
+ * <em>distances</em> are the simulated network latencies, and <em>whole</em> means that the deployments have recovered from a fault.
  */
 public final class CopyReport {
 
@@ -41,6 +44,7 @@ public final class CopyReport {
         addEvidence(page, result);
         page.setRepeatCommand(result.settings().command(), REPRODUCIBILITY_NOTE);
         addSettings(page, result);
+        // The settings take two columns: source and target.
         return page.render(2);
     }
 
@@ -100,6 +104,7 @@ public final class CopyReport {
         page.addLegendEntry("var(--settle-fill)", "healed, not yet whole");
     }
 
+    /** One table row per check: how many items were wrong ({@code found}), and how many were checked ({@code judged}). */
     private static String findingRows(CopyResult result) {
         Markup rows = new Markup();
         rows.add("<tr><th></th><th>wrong</th><th>judged</th></tr>");
@@ -154,6 +159,7 @@ public final class CopyReport {
         return rows.toString();
     }
 
+    /** Lists the servers by side. Each line starts with its side and a two-character separator, which are removed. */
     private static void addSettings(ReportPage page, CopyResult result) {
         for (String side : List.of("source", "target")) {
             List<String> lines = result.servers().stream()

@@ -117,7 +117,7 @@ public record CopyResult(
             evidence = List.copyOf(evidence);
         }
 
-        /** What the wrong items are, for people. Programs match {@link #judge()}, which stays the same in every release. */
+        /** The check's title in reports. Programs should match {@link #judge()} instead, which stays the same in every release. */
         public String label() {
             return judge.equals("in step at the end") ? "copies that were still behind at the end" : judge;
         }
@@ -206,6 +206,8 @@ public record CopyResult(
     public String faultsInShort() {
         List<String> entries = new ArrayList<>();
         struck.forEach(injected -> entries.add(injected.fault().id() + "@" + EnumIds.of(injected.phase())));
+        // A copier is also killed during other faults. Such kills are not faults of their own, so they are listed as
+        // one count.
         long killsDuringOtherFaults = kills.size()
                 - struck.stream()
                         .filter(injected -> COPIER_KILL_FAULTS.contains(injected.fault()))

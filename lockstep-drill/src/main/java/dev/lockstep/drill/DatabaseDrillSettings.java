@@ -33,8 +33,8 @@ public record DatabaseDrillSettings(
     private static final Duration DEFAULT_DURATION = Duration.ofSeconds(30);
 
     /**
-     * These target a primary or move slots, since a cache does not read from replicas. Never add to them: that would change the schedule of
-     * every seed.
+     * Only faults that target a primary or move slots, since a cache does not read from replicas. Never add to this set: that would change
+     * the schedule of every seed.
      */
     private static final Set<FaultKind> DEFAULT_FAULTS = Set.of(
             FaultKind.KILL_PRIMARY,

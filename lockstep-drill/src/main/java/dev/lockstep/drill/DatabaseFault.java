@@ -20,7 +20,10 @@ public enum DatabaseFault {
     RESTART,
     /** The replica gets every commit and is promoted; the old primary follows it two seconds behind. */
     SWITCHOVER,
-    /** After each {@link #SWITCHOVER}, one pod's address leads to the old primary for some seconds more. Not behind Pgpool-II. */
+    /**
+     * After each {@link #SWITCHOVER}, one pod's database address still points to the old primary for a few seconds. Not available behind
+     * Pgpool-II.
+     */
     STALE_ADDRESS,
     /** One pod is stopped for some seconds. */
     STOP_POD,
@@ -30,7 +33,7 @@ public enum DatabaseFault {
     CUT_POD_DATABASE,
     /** Commits wait some seconds for a synchronous replica. They are in the log meanwhile, but not visible. Not behind Pgpool-II. */
     WAITING_REPLICA,
-    /** A third pod, which only follows the log, is killed. It comes once, and needs a followed cache. */
+    /** An extra pod, which runs only a follower, is killed. This fault occurs once per drill, and needs a followed cache. */
     KILL_FOLLOWER,
     /**
      * All followers are cut off from the log for longer than the cache's staleness bound, while readers and writers continue. It needs a

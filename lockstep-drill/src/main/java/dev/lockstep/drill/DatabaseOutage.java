@@ -31,7 +31,7 @@ public record DatabaseOutage(
         backNanos = Collections.unmodifiableMap(new LinkedHashMap<>(backNanos));
     }
 
-    /** Whether no other fault postponed {@link #dueNanos}. */
+    /** Whether no other fault postponed {@link #dueNanos}, so that it is exactly two seconds after the baseline writers recovered. */
     public boolean isAlone() {
         return dueNanos - withoutCacheNanos == RecoveryLimit.NANOS;
     }

@@ -11,6 +11,9 @@ import java.util.List;
 /**
  * Renders the result of a database drill (the fault-injection test of database caches) as a self-contained HTML page with light and dark
  * themes.
+ *
+ * <p>In the page's wording, <em>old</em> means stale, a <em>pod</em> is an application process, and a <em>control</em> is a conventional
+ * cache that runs for comparison. "Never older" and "soon equal" are Lockstep's strong and eventual consistency levels.
  */
 public final class DatabaseReport {
 
@@ -45,6 +48,7 @@ public final class DatabaseReport {
                 "Reads from Redis, outside of faults",
                 table,
                 cache -> Formats.percent(cache.figures().calmHits()));
+        // part() is the latency that the cache added to a transaction.
         page.addTile(
                 "Longest that a commit was held up",
                 table,

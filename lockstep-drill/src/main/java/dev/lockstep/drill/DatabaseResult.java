@@ -117,6 +117,10 @@ public record DatabaseResult(
         };
     }
 
+    /**
+     * The headline's sentence on recovery: the number of database faults, and after how many of them some writers missed their recovery
+     * deadline.
+     */
     private String describeRecovery() {
         long lateRecoveries = outages.stream()
                 .filter(outage -> outage.backNanos().keySet().stream().anyMatch(outage::isLate))
@@ -128,8 +132,8 @@ public record DatabaseResult(
     }
 
     /**
-     * Formats the longest time by which the cache's writers recovered later than writers without a cache. Considers the faults that
-     * overlapped no other, and those with a late recovery.
+     * Formats how much later, at most, the cache's writers recovered from a database fault than writers without a cache. A fault that
+     * overlapped another fault counts only if the writers missed their recovery deadline. Returns a dash if no fault counts.
      */
     private String formatMaxRecoveryDelay(CacheResult cache) {
         long maxDelayNanos = -1;
@@ -166,6 +170,10 @@ public record DatabaseResult(
         return table().rows();
     }
 
+    /**
+     * Builds the result table, with a column per cache. In its texts, "old" means stale, "back" means recovered, and "soon equal" is the
+     * eventually consistent cache.
+     */
     ResultTable<CacheResult> table() {
         ResultTable<CacheResult> table = new ResultTable<>(caches, CacheResult::name, CacheResult::verdict);
         for (Disagreement kind : Disagreement.values()) {

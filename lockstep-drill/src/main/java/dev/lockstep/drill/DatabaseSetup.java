@@ -44,7 +44,10 @@ public record DatabaseSetup(
             null,
             true);
 
-    /** As {@link #USUAL} with a followed cache, and with the faults of its followers. These never change either. */
+    /**
+     * Like {@link #USUAL}, but with {@code follow} set, and with the faults that affect reading the replication log. This set of faults
+     * never changes either.
+     */
     public static final DatabaseSetup FOLLOWED = new DatabaseSetup(
             EnumSet.range(DatabaseFault.END_CONNECTIONS, DatabaseFault.CUT_FOLLOWERS),
             null,

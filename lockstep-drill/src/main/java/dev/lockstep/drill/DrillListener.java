@@ -38,8 +38,8 @@ public interface DrillListener {
      * The calls of one client since the last report.
      *
      * @param perSecond successful calls per second
-     * @param failed calls that ended with an exception
-     * @param unconfirmed how many of those were durable writes that were executed, but that too few replicas confirmed in time
+     * @param failed all calls that ended with an exception, including {@code unconfirmed}
+     * @param unconfirmed durable writes (writes that wait for replicas) that were executed, but that too few replicas confirmed in time
      */
     record Calls(String client, long perSecond, long failed, long unconfirmed) {
 

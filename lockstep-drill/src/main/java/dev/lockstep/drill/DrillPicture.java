@@ -16,9 +16,13 @@ import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 
 /**
- * Renders a drill's result as a standalone SVG, for a README or an incident record: when each client could write, which reads missed its
- * own writes, and three statistics. The SVG has no scripts or fonts, and has light and dark themes. Small screens hide the elements of the
- * CSS class {@code wide}.
+ * Renders the result of a drill (a fault-injection test) as a standalone SVG, for a README or an incident record.
+ *
+ * <p>Each client has two lanes (horizontal bars along the time axis), for writes and for reads, with three statistics below. The lanes show
+ * gaps without a successful call (CSS class {@code none}), and reads that missed the client's own writes ({@code old}). Vertical lines show
+ * the faults.
+ *
+ * <p>The SVG has no scripts or fonts, and has light and dark themes. Small screens hide the elements of the CSS class {@code wide}.
  */
 public final class DrillPicture {
     private static final double WIDTH = 800;
@@ -35,7 +39,7 @@ public final class DrillPicture {
     /** A longer name of a client takes two lines. */
     private static final int MAX_NAME_LENGTH = 14;
 
-    /** The shortest gap that is drawn, in buckets. A shorter time without a call means nothing. */
+    /** The shortest gap that is drawn, in time buckets of {@link Throughput}. Shorter gaps are noise. */
     private static final int MIN_GAP_BUCKETS = 2;
 
     /**
@@ -179,6 +183,7 @@ public final class DrillPicture {
         return top - 13 - label.line() * LABEL_HEIGHT;
     }
 
+    /** Small screens use a larger font, so they hide a label that does not fit in that font. */
     private static String visibilityClass(FaultLabels.Label label) {
         return label.fitsLarge() ? "" : "wide";
     }
@@ -193,7 +198,7 @@ public final class DrillPicture {
         }
         drawLane("write", "writes", y, calls, calls.writes());
         drawLane("read", "reads", y + LANE_HEIGHT + LANE_GAP, calls, calls.reads());
-        // One line for each read, or for all in the same place.
+        // Draw a vertical stroke for each stale read. Reads at the same x position share one stroke.
         String staleReadPath = client.findings().stream()
                 .filter(finding -> finding.anomaly() == Anomaly.OWN_WRITE_NOT_READ)
                 .flatMap(finding -> finding.violations().stream())

@@ -38,7 +38,7 @@ public record DrillSettings(
     /** Light enough for three clients on a small machine. */
     private static final Load DEMO_LOAD = new Load(8, 400, Duration.ofSeconds(5));
 
-    /** Never add to these: that would change the schedule of every seed. */
+    /** The faults that a random schedule draws from by default. Never add to this set: that would change the schedule of every seed. */
     private static final Set<FaultKind> DEFAULT_FAULTS = Set.of(
             FaultKind.KILL_PRIMARY,
             FaultKind.FREEZE_PRIMARY,
@@ -173,8 +173,8 @@ public record DrillSettings(
     }
 
     /**
-     * The default drill: write and read everywhere; a replica dies and returns; another joins; in a cluster slots move;
-     * the primary is killed.
+     * Returns the settings of the default drill, which has a fixed schedule: a replica is killed and restarted, another replica joins,
+     * slots move (in a cluster), and the primary is killed.
      */
     public static DrillSettings story(Topology topology) {
         Duration length = Schedule.fixed(topology).length();

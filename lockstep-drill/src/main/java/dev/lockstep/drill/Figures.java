@@ -3,20 +3,23 @@ package dev.lockstep.drill;
 import java.util.Map;
 
 /**
- * The statistics of one client in a drill, whatever its verdict. Times are in nanoseconds.
+ * The statistics of one client in a drill (a fault-injection test), whatever its verdict. Times are in nanoseconds.
+ *
+ * <p>A <em>durable write</em> waits for replicas, and throws if too few confirm it in time, although the primary has executed it.
+ * {@link #failed()} includes these unconfirmed writes, and {@link #callsFailed()} excludes them.
  *
  * @param calls all calls, failed ones included
- * @param failures calls that ended with an exception, by reason
+ * @param failures the number of calls that threw an exception, by reason
  * @param unknownOutcomes failed calls that may have been applied
  * @param acknowledged successful INCR and RPUSH calls
- * @param lost how many of those were missing from the primary after the last call
- * @param toldThere false loss reports: how many more INCR and RPUSH calls the client reported as lost than were lost, summed by key
+ * @param lost acknowledged INCR and RPUSH calls that were missing from the primary at the end
+ * @param toldThere false loss reports: writes that the application was <em>told</em> were lost, but that are still <em>there</em>. Computed
+ *     for each key as the excess of reported over actual losses of INCR and RPUSH calls
  * @param readsByReplica reads served by a replica; -1 if they were not counted
- * @param told the number of rollbacks (losses of data that a session had seen) that the client reported
+ * @param told reported rollbacks: how often the client <em>told</em> a session that data which the session had seen was lost
  * @param writes the latency and the longest stall of writes
  * @param reads the latency and the longest stall of reads
- * @param unconfirmed durable writes that were executed, but ended with an exception because too few replicas held them yet; -1 if the
- *     client makes no durable writes. They are included in {@code failures}
+ * @param unconfirmed unconfirmed durable writes, which are also counted in {@code failures}; -1 if the client makes no durable writes
  */
 public record Figures(
         long calls,
@@ -32,8 +35,8 @@ public record Figures(
         long unconfirmed) {
 
     /**
-     * Times of successful calls. The time in which a fault froze the application does not count. For a client, the median and p99
-     * leave out durable writes and reads of a near cache, which a control does not have.
+     * Call latencies in nanoseconds, excluding any time in which a fault froze the application. The median and p99 cover successful calls.
+     * They exclude durable writes and near-cache reads, so that they are comparable with plain Lettuce, which has neither.
      *
      * @param longest the longest call, failed ones included
      * @param stall the longest time in which no call of any thread succeeded
@@ -59,12 +62,12 @@ public record Figures(
         this(calls, failures, unknownOutcomes, acknowledged, lost, toldThere, readsByReplica, told, writes, reads, -1);
     }
 
-    /** Calls that ended with an exception. */
+    /** The total of {@link #failures()}: all calls that threw an exception, including unconfirmed durable writes. */
     public long failed() {
         return failures.values().stream().mapToLong(Long::longValue).sum();
     }
 
-    /** The failed calls, without durable writes that were only unconfirmed. */
+    /** The calls that threw an exception, excluding unconfirmed durable writes. Reports show this number as "calls failed". */
     public long callsFailed() {
         return failed() - Math.max(0, unconfirmed);
     }

@@ -10,7 +10,10 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Renders the result of a client drill (a fault-injection test) as a self-contained HTML page with light and dark themes. */
+/**
+ * Renders the result of a client drill (a fault-injection test) as a self-contained HTML page with light and dark themes. In the page's
+ * wording, a <em>promise</em> is a consistency guarantee, and a <em>control</em> is a client that runs only for comparison.
+ */
 public final class Report {
 
     private static final String VERDICT_EXPLANATION =
@@ -53,6 +56,7 @@ public final class Report {
         page.setRepeatCommand(result.settings().command(), REPRODUCIBILITY_NOTE);
         page.addSettings("Servers", result.servers());
         result.clients().forEach(client -> page.addSettings(client.name(), client.settings()));
+        // The settings take one column per client, and one for the servers.
         return page.render(result.clients().size() + 1);
     }
 

@@ -8,11 +8,12 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * A primary and its replica behind one stable address, with the faults that a database has in operation.
+ * A database primary and its replica for tests, behind one stable address, with methods that inject faults: ended connections, a crash and
+ * a switchover.
  *
- * <p>The replica follows two seconds behind. The application's user owns one database. Beyond that it may only read the server's log, so a
- * replica refuses its writes. Each fault may be repeated, and returns when the address accepts writes again. Only one thread may cause faults
- * at any one time.
+ * <p>The replica applies commits two seconds late. The application's user owns one database, and may read the replication log. It is not a
+ * superuser, so a replica refuses its writes. Each fault may be repeated, and returns when the address accepts writes again. Only one
+ * thread at a time may inject faults.
  */
 public final class DatabasePair implements AutoCloseable {
 
@@ -30,10 +31,10 @@ public final class DatabasePair implements AutoCloseable {
 
     private volatile LocalDatabase primary;
     private volatile LocalDatabase replica;
-    private int port;
+    private int applicationPort;
     /**
-     * Runs a fault. Pgpool-II sleeps five seconds for each server that announces the end of a session, which would hide how soon an
-     * application is back. So its connections are cut first.
+     * Runs a fault: directly by default, and behind Pgpool-II with its backend connections cut first. Pgpool-II otherwise sleeps five
+     * seconds for each server that announces the end of a session, which would distort the application's recovery time.
      */
     private Consumer<Runnable> faultRunner = Runnable::run;
 
@@ -42,7 +43,7 @@ public final class DatabasePair implements AutoCloseable {
         replica = second;
         forwarder = new TcpForwarder(() -> primary.port());
         primaryForwarders.add(forwarder);
-        port = forwarder.port();
+        applicationPort = forwarder.port();
         closeActions.addAll(List.of(forwarder::close, second::close, first::close));
     }
 
@@ -102,21 +103,21 @@ public final class DatabasePair implements AutoCloseable {
         closeActions.add(0, replicaForwarder::close);
         ServerWorkspace workspace = new ServerWorkspace("QUIT");
         closeActions.add(0, workspace::close);
-        port = workspace.port();
+        applicationPort = workspace.port();
         faultRunner = fault -> disconnectDuring(List.of(forwarder, replicaForwarder), fault);
         workspace.startServer(Pgpool.command(program, workspace, forwarder, replicaForwarder, settings), url());
     }
 
     /** The application's JDBC address, with its user. It never changes. */
     public String url() {
-        return primary.url(port, DATABASE, USER);
+        return primary.url(applicationPort, DATABASE, USER);
     }
 
     /** Opens another address for the application, with faults of its own. It ends with this pair. */
     public DatabaseRoute route() {
-        boolean pgpool = port != forwarder.port();
+        boolean pgpool = applicationPort != forwarder.port();
         DatabaseRoute route = new DatabaseRoute(
-                () -> pgpool ? port : primary.port(), routePort -> primary.url(routePort, DATABASE, USER));
+                () -> pgpool ? applicationPort : primary.port(), routePort -> primary.url(routePort, DATABASE, USER));
         closeActions.add(0, route.forwarder::close);
         if (!pgpool) {
             primaryForwarders.add(route.forwarder);
@@ -172,9 +173,11 @@ public final class DatabasePair implements AutoCloseable {
         newPrimary.awaitCaughtUp(oldPrimary);
         faultRunner.accept(() -> {
             oldPrimary.stopWritesAndDrain(newPrimary);
+            // MySQL starts replicating at the current binlog position, so the old primary must follow before the
+            // promotion. PostgreSQL follows after it, by restarting.
             if (oldPrimary.isMysql()) {
                 oldPrimary.follow(
-                        newPrimary); // from now on, since open connections may commit there as soon as it is promoted
+                        newPrimary); // open connections may commit on the new primary as soon as it is promoted
             }
             newPrimary.takeOver();
             Runnable swapRoles = () -> {
@@ -194,6 +197,7 @@ public final class DatabasePair implements AutoCloseable {
         });
     }
 
+    /** Runs the work while all the forwarders are disconnected, by nesting one call per forwarder. */
     private static void disconnectDuring(List<TcpForwarder> forwarders, Runnable work) {
         if (forwarders.isEmpty()) {
             work.run();

@@ -30,6 +30,7 @@ final class MysqlServer extends LocalDatabase {
     private @Nullable Process process;
 
     private MysqlServer(Path program, List<String> options, boolean mariaDb) {
+        // The signal with which leftover processes are ended at cleanup.
         super(new ServerWorkspace("KILL"));
         this.program = program;
         this.options = options;
@@ -199,7 +200,8 @@ final class MysqlServer extends LocalDatabase {
     public void demote() {
         CompletableFuture<?> readOnly = CompletableFuture.runAsync(
                 () -> run("set global read_only = 1"), task -> new Thread(task, "lockstep-read-only").start());
-        // Setting read_only waits for running statements, which may wait for rows of a transaction that it blocks.
+        // Setting read_only waits for running statements. These may wait for row locks of a transaction whose commit
+        // read_only already blocks. Kill slow application queries to break that deadlock.
         workspace.await("read_only", () -> {
             if (!readOnly.isDone()) {
                 kill(

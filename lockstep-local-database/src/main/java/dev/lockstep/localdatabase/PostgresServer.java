@@ -33,6 +33,7 @@ final class PostgresServer extends LocalDatabase {
 
     /** @param original the server whose binaries this one shares, if it is a copy */
     PostgresServer(@Nullable PostgresServer original, List<String> settings) {
+        // SIGQUIT, PostgreSQL's immediate shutdown, ends leftover processes at cleanup.
         super(new ServerWorkspace("QUIT"));
         this.binariesFolder = original == null ? workspace.file("programs") : original.binariesFolder;
         this.settings = settings;
@@ -120,6 +121,7 @@ final class PostgresServer extends LocalDatabase {
 
     @Override
     public void follow(LocalDatabase primary) {
+        // Only a copy of the same data folder can be followed, and such copies share their binaries.
         if (!(primary instanceof PostgresServer other && other.binariesFolder.equals(binariesFolder))) {
             throw new IllegalArgumentException(
                     "PostgreSQL can follow only a copy of itself. Use DatabasePair.postgresql().");
@@ -149,6 +151,7 @@ final class PostgresServer extends LocalDatabase {
 
     @Override
     void requireSynchronousReplica(boolean required) {
+        // No standby is named "absent", so commits wait until the setting is cleared.
         String names = required ? "absent" : "";
         run("alter system set synchronous_standby_names = '" + names + "'", "select pg_reload_conf()");
         // Commits honour the setting only once the checkpointer has read it, and there is no way to query that.

@@ -28,6 +28,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class ServerWorkspace implements AutoCloseable {
 
+    /**
+     * Reads the folder from stdin, and waits for end-of-file. Then sends signal $1 once, polls with signal 0, and escalates to KILL after
+     * 40 rounds. Removes the folder after two consecutive rounds find no process.
+     */
     private static final String REAPER_SCRIPT = """
             trap '' INT TERM HUP
             signal=$1

@@ -27,7 +27,13 @@ final class BytePump {
         this.sink = sink;
     }
 
-    /** Reads and writes what is possible now; returns when the next bytes are due, or Long.MAX_VALUE. */
+    /**
+     * Writes the buffered bytes that are due, and reads new bytes. The end of the stream is forwarded with the same delay as data.
+     *
+     * @param buffer a scratch buffer
+     * @param held whether an injected fault currently stops all traffic
+     * @return the {@link System#nanoTime} at which to call again; {@code Long.MAX_VALUE} if no timer is needed
+     */
     long pump(ByteBuffer buffer, boolean held, long delayNanos) throws IOException {
         if (held || finished) {
             return Long.MAX_VALUE;
@@ -46,6 +52,7 @@ final class BytePump {
                     sink.write(buffer);
                 }
                 if (buffer.hasRemaining()) {
+                    // Without a delay, bytes remain only because the sink's socket buffer is full.
                     sinkIsFull = delayNanos == 0;
                     enqueue(buffer, System.nanoTime() + delayNanos);
                 }

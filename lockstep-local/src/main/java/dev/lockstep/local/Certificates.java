@@ -60,6 +60,7 @@ record Certificates(Path caFile, Path certFile, Path keyFile, SSLSocketFactory s
         return generator.generateKeyPair();
     }
 
+    /** Two critical extensions: basicConstraints (OID 2.5.29.19) with CA=true, and keyUsage (2.5.29.15) with keyCertSign. */
     private static byte[] authorityExtensions() {
         byte[] basicConstraints =
                 Der.sequence(Der.oid("551d13"), Der.trueValue(), Der.octets(Der.sequence(Der.trueValue())));
@@ -67,7 +68,7 @@ record Certificates(Path caFile, Path certFile, Path keyFile, SSLSocketFactory s
         return Der.sequence(basicConstraints, keyUsage);
     }
 
-    /** The subject alternative names: an IP address and a DNS name. */
+    /** The subjectAltName extension (OID 2.5.29.17), with an IP address (tag 0x87) and a DNS name (tag 0x82). */
     private static byte[] serverExtensions() {
         byte[] address = Der.value(0x87, new byte[] {127, 0, 0, 1});
         byte[] name = Der.value(0x82, "localhost".getBytes(US_ASCII));
@@ -78,6 +79,8 @@ record Certificates(Path caFile, Path certFile, Path keyFile, SSLSocketFactory s
     private static byte[] certificate(String subject, KeyPair keys, PrivateKey signer, byte[] extensions)
             throws GeneralSecurityException {
         Instant now = Instant.now();
+        // The TBSCertificate of RFC 5280: version (2 means v3), serial number, signature algorithm, issuer, validity,
+        // subject, public key, extensions.
         byte[] content = Der.sequence(
                 Der.value(0xa0, Der.integer(BigInteger.TWO)),
                 Der.integer(new BigInteger(120, new SecureRandom()).setBit(120)),

@@ -79,7 +79,10 @@ final class Cluster {
         }
     }
 
-    /** Waits until a node serves its slots, if any other one does: a new primary begins about 2 s after its start. */
+    /**
+     * Waits until the node reports the cluster as up, which a new primary does about 2 s after its start. Stops waiting if no other node
+     * reports it as up either.
+     */
     void awaitServing(LocalServer node, Deadline deadline) {
         List<LocalServer> others =
                 nodes.stream().filter(n -> !n.equals(node) && n.isAlive()).toList();
@@ -134,9 +137,11 @@ final class Cluster {
         }
     }
 
+    /** Returns true once the node no longer knows the ID, or is dead; false if the caller should try again. */
     private boolean tryForget(LocalServer node, String id) {
         List<ClusterNode> view = view(node);
         if (view.stream().noneMatch(n -> n.id().equals(id))) {
+            // An empty view means that the node did not answer.
             return !view.isEmpty() || !node.isAlive();
         }
         try {
@@ -168,7 +173,7 @@ final class Cluster {
                 .anyMatch(n -> n.follows(id) || (n.id().equals(id) && !n.slots().isEmpty()));
     }
 
-    /** Every living node that owns slots, the owner of the first one first. */
+    /** The living nodes that own slots, ordered by their lowest slot. */
     List<LocalServer> primaries() {
         return owners(views()).values().stream()
                 .distinct()

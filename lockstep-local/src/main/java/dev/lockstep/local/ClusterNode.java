@@ -43,6 +43,7 @@ record ClusterNode(
         BitSet slots = new BitSet(Cluster.SLOTS);
         BitSet moving = new BitSet(Cluster.SLOTS);
         for (int i = FIRST_SLOT_FIELD; i < fields.length; i++) {
+            // A moving slot is "[slot->-id]" or "[slot-<-id]". An owned entry is "slot" or "first-last".
             if (fields[i].startsWith("[")) {
                 moving.set(Integer.parseInt(fields[i].substring(1, fields[i].indexOf('-'))));
             } else {

@@ -17,7 +17,7 @@ final class Der {
 
     private Der() {}
 
-    /** A value of this tag that holds others, one after another. */
+    /** Encodes tag, length and content, where the content is the concatenation of the parts. */
     static byte[] value(int tag, byte[]... parts) {
         ByteArrayOutputStream content = new ByteArrayOutputStream();
         for (byte[] part : parts) {
@@ -29,6 +29,8 @@ final class Der {
         if (length < 0x80) {
             out.write(length);
         } else {
+            // Long form: 0x80 plus the number of length bytes, and then the length without BigInteger's leading sign
+            // byte.
             byte[] bytes = BigInteger.valueOf(length).toByteArray();
             int skip = bytes[0] == 0 ? 1 : 0;
             out.write(0x80 | (bytes.length - skip));
@@ -67,7 +69,7 @@ final class Der {
         return value(0x17, UTC_TIME.format(time).getBytes(US_ASCII));
     }
 
-    /** The distinguished name that consists of this common name. */
+    /** A distinguished name with only a common name: a SET (0x31) of OID 2.5.4.3 and a UTF8String (0x0c). */
     static byte[] commonName(String name) {
         return sequence(value(0x31, sequence(oid("550403"), value(0x0c, name.getBytes(UTF_8)))));
     }

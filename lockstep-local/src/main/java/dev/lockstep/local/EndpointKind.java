@@ -3,10 +3,11 @@ package dev.lockstep.local;
 import java.util.Locale;
 
 /**
- * A model of a managed service, a proxy or another server, for {@link LocalEndpoint#like}.
+ * A model of a managed service, a proxy or another server, for {@link LocalEndpoint#like}. A model that <em>keeps connections</em> leaves
+ * its clients connected when the server behind it dies or is replaced.
  *
- * <p>The models were made from documents, source code and replies that users have published. They are not the services, and have only
- * the differences that are named here. A test that passes on a model may still fail on the service.
+ * <p>The models were made from documents, source code and replies that users have published. They are not the services, and have only the
+ * differences that are named here. A test that passes on a model may still fail on the service.
  */
 public enum EndpointKind {
     /** A DNS name, a Kubernetes Service or a TCP load balancer. It changes no byte. */
@@ -30,7 +31,7 @@ public enum EndpointKind {
     TENCENT,
     /** Upstash. INFO has no run_id. */
     UPSTASH,
-    /** Dragonfly. INFO has no run_id, no offset of the primary, and no parent history. */
+    /** Dragonfly. INFO has no run_id, no offset of the primary, and no previous replication ID (master_replid2). */
     DRAGONFLY,
     /** KeyDB with active replication. Its role is "active-replica". */
     KEYDB,

@@ -10,8 +10,11 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One client connection through a simulated proxy or managed service that parses the commands. It does the non-blocking I/O on the client's
- * and the server's socket. If the rules say so, the client stays connected while the server is replaced.
+ * One client connection through a simulated proxy or managed service that parses the commands. This class does the non-blocking I/O on the
+ * client's socket and on the upstream socket to the Redis server; {@link ProxySession} holds the protocol state.
+ *
+ * <p>When the server is lost, the client is normally disconnected. If the simulated service keeps connections, the client stays connected,
+ * its pending requests fail, and the upstream is reconnected.
  */
 final class EndpointRelay implements ProxyConnection {
     private static final long RECONNECT_DELAY_NANOS = Duration.ofMillis(100).toNanos();
@@ -21,6 +24,7 @@ final class EndpointRelay implements ProxyConnection {
     private final FrameChannel client;
     private final ProxySession session;
     private LocalServer server;
+    /** The connection to the server; null while there is none. */
     private @Nullable FrameChannel upstream;
     /** When to reconnect a subscriber to the server; null for at once. Other clients are reconnected when they send a request. */
     private @Nullable Long reconnectAtNanos;
@@ -52,20 +56,24 @@ final class EndpointRelay implements ProxyConnection {
             upstream.connect(server.port());
             session.onServerConnected();
         } catch (IOException e) {
-            dropUpstream();
+            handleServerLoss();
         }
     }
 
     /** Moves a connection that survives the loss of its server to the next server, unless the current one is among these. */
     void switchServerUnlessIn(List<LocalServer> servers) {
         if (survivesServerLoss && !servers.contains(server)) {
-            dropUpstream();
+            handleServerLoss();
             server = nextServer.get();
         }
         reconnectAtNanos = null;
     }
 
-    private void dropUpstream() {
+    /**
+     * Resets the upstream connection, if any. Then fails the pending requests if the client stays connected, and otherwise starts closing
+     * the client.
+     */
+    private void handleServerLoss() {
         if (upstream != null) {
             upstream.close(true);
             upstream = null;
@@ -77,6 +85,11 @@ final class EndpointRelay implements ProxyConnection {
         }
     }
 
+    /**
+     * Forwards requests and replies without blocking.
+     *
+     * @return the {@link System#nanoTime} of the next reconnect attempt; {@code Long.MAX_VALUE} if none is needed
+     */
     @Override
     public long pump(ByteBuffer buffer, long nowNanos) {
         if (closed) {
@@ -134,23 +147,30 @@ final class EndpointRelay implements ProxyConnection {
                 if (upstream == null && survivesServerLoss) {
                     connectUpstream();
                 }
+                // onRequest() returns true if it forwarded the command, and false if the endpoint's rules rejected it.
                 if (session.onRequest(request) && request.nameWithSubcommand().equals("CLIENT KILL")) {
                     onClientKill(request);
                 }
+                // No server is connected, so the request that was just registered will get no reply. Fail it now.
                 if (upstream == null) {
-                    dropUpstream();
+                    handleServerLoss();
                 }
             }
         } catch (ProtocolException e) {
             session.onProtocolError(e);
+            // The error is queued like a request. Without a server, resolve it now.
             if (upstream == null) {
-                dropUpstream();
+                handleServerLoss();
             }
         }
     }
 
-    /** A proxy hides that a server closes a connection. But CLIENT KILL ID is meant to close the client side too. */
+    /**
+     * Marks the connection that CLIENT KILL ID names, so that its client is disconnected when the server closes the upstream. The proxy
+     * would otherwise hide that close.
+     */
     private void onClientKill(Request request) {
+        // The arguments after CLIENT KILL are filter/value pairs. Search the connections only for an ID filter.
         for (int i = 2; i + 1 < request.args().size(); i += 2) {
             for (ProxyConnection connection :
                     request.keyword(i).equals("ID") ? proxy.connections() : List.<ProxyConnection>of()) {
@@ -175,12 +195,12 @@ final class EndpointRelay implements ProxyConnection {
             }
             channel.flush(buffer);
             if (channel.hasInputEnded()) {
-                dropUpstream();
+                handleServerLoss();
             } else if (client.hasInputEnded()) {
                 channel.shutdownOutputIfFlushed();
             }
         } catch (IOException e) {
-            dropUpstream();
+            handleServerLoss();
         }
     }
 

@@ -25,9 +25,13 @@ final class EndpointRules implements AutoCloseable {
     final Set<String> refusedCommands = new HashSet<>();
     final Set<String> disconnectingCommands = new HashSet<>();
     final List<UnaryOperator<String>> infoRewriters = new ArrayList<>();
+    /** Whether INFO and ROLE report unreachable ports for the other nodes. */
     boolean hidesNodes;
+
     boolean closesAfterReadonly;
+    /** Whether clients stay connected when the server behind the endpoint dies or is replaced. */
     boolean keepsConnections;
+
     String upstreamError = "upstream failure";
 
     /** For each hidden node's port, a substitute where nothing listens. Each has its own, since clients tell nodes apart by address. */
@@ -59,12 +63,12 @@ final class EndpointRules implements AutoCloseable {
         return Frame.error(upstreamError);
     }
 
-    boolean closesAt(Request request) {
+    boolean disconnectsOn(Request request) {
         return disconnectingCommands.contains(request.name())
                 || disconnectingCommands.contains(request.nameWithSubcommand());
     }
 
-    boolean closesAfter(Frame reply) {
+    boolean disconnectsAfter(Frame reply) {
         return closesAfterReadonly && reply.wire().startsWith("-READONLY");
     }
 
@@ -117,7 +121,10 @@ final class EndpointRules implements AutoCloseable {
         return Frame.array(parts);
     }
 
-    /** Port 0 stays, because it marks a tool that follows the stream and is no replica. */
+    /**
+     * Returns the substitute for a node's port. Port 0 is kept, because it identifies a tool that reads the replication stream rather than
+     * a replica.
+     */
     private String unreachablePort(String port) {
         return port.equals("0")
                 ? port

@@ -45,6 +45,7 @@ record Frame(String wire) {
     /** The content of a string or a number; empty for a null. */
     String text() {
         int bodyStart = wire.indexOf('\n') + 1;
+        // '$' is a bulk string, '!' a bulk error, and '=' a verbatim string with a format prefix. A null has no body.
         return switch (type()) {
             case '$', '!' -> bodyStart == wire.length() ? "" : wire.substring(bodyStart, wire.length() - 2);
             case '=' -> wire.substring(bodyStart + "txt:".length(), wire.length() - 2);

@@ -48,9 +48,10 @@ final class FrameReader {
         return frame;
     }
 
+    /** Advances past one scalar value or one aggregate header. Returns false if it has not arrived in full. */
     private boolean scanValue() throws ProtocolException {
-        int next = unread.indexOf("\n", scanPosition) + 1;
-        if (next == 0) {
+        int nextPosition = unread.indexOf("\n", scanPosition) + 1;
+        if (nextPosition == 0) {
             if (readsRequests && unread.length() - scanPosition > MAX_REQUEST_LINE_BYTES) {
                 throw new ProtocolException("too big inline request");
             }
@@ -62,20 +63,23 @@ final class FrameReader {
         } else if (readsRequests && scanPosition > frameStart && type != '$') {
             throw new ProtocolException("expected '$'");
         }
+        // Bulk types ($ = !) have a body and CRLF to skip, unless they are null. Arrays, pushes and sets (* > ~)
+        // announce n more values, and maps (%) 2n. All other types are a single line.
         switch (type) {
             case '$', '=', '!' -> {
-                int length = parseLength(next);
-                if (length >= 0 && next + 2L + length > unread.length()) {
+                int length = parseLength(nextPosition);
+                if (length >= 0 && nextPosition + 2L + length > unread.length()) {
                     return false;
                 }
-                next += length < 0 ? 0 : length + 2;
+                nextPosition += length < 0 ? 0 : length + 2;
             }
-            case '*', '>', '~' -> missingValues += Math.max(0, parseLength(next));
-            case '%' -> missingValues += 2L * parseLength(next);
-            case '|' -> missingValues += 2L * parseLength(next) + 1; // attributes precede the value that they describe
+            case '*', '>', '~' -> missingValues += Math.max(0, parseLength(nextPosition));
+            case '%' -> missingValues += 2L * parseLength(nextPosition);
+            case '|' ->
+                missingValues += 2L * parseLength(nextPosition) + 1; // attributes precede the value that they describe
             default -> {}
         }
-        scanPosition = next;
+        scanPosition = nextPosition;
         missingValues--;
         return true;
     }

@@ -21,17 +21,17 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A running deployment of real servers on 127.0.0.1.
+ * A running deployment of real Redis servers on 127.0.0.1, for tests. If it was started with {@link LocalRedis#links}, proxies let a test
+ * cut or delay each {@link Link}: the connections between two servers, or between the application and a server.
  *
- * <p>{@link #close} ends every process and removes the folder if it is temporary; so does the end of the JVM, however it
- * ends. Thread-safe.
+ * <p>{@link #close} ends every process and removes the folder if it is temporary; so does the end of the JVM, however it ends. Thread-safe.
  */
 public final class LocalDeployment implements AutoCloseable {
     /**
      * A client whose sockets are bound to this local address bypasses the faults of {@link #clientLink}, and so the latency of
      * {@link #distance}.
      */
-    public static final String NEAR_ADDRESS = Network.NEAR_ADDRESS;
+    public static final String NEAR_ADDRESS = Network.FAULT_BYPASS_ADDRESS;
 
     /** How many nodes of a cluster its URI names; the others are learnt from these. */
     private static final int SEED_NODE_COUNT = 3;
@@ -69,8 +69,8 @@ public final class LocalDeployment implements AutoCloseable {
         if (!Files.exists(folder)) {
             return;
         }
-        try (Stream<Path> fromFiles = Files.list(folder)) {
-            if (fromFiles.findAny().isPresent()) {
+        try (Stream<Path> entries = Files.list(folder)) {
+            if (entries.findAny().isPresent()) {
                 throw new LocalRedisException("The folder " + folder
                         + " is not empty. Name a new or empty one: data of an earlier run is never taken over.");
             }
@@ -112,6 +112,7 @@ public final class LocalDeployment implements AutoCloseable {
             startNode(primary, 0, deadline);
         }
         awaitReplicas(primary, dataNodes.subList(1, dataNodes.size()), deadline);
+        // The deployment may share the Sentinels of another deployment instead of starting its own.
         if (settings.sentinelOwner != null) {
             sentinels.addAll(settings.sentinelOwner.sentinels());
             sentinelGroup.monitor(primary);
@@ -126,6 +127,12 @@ public final class LocalDeployment implements AutoCloseable {
         }
     }
 
+    /**
+     * Starts a data node.
+     *
+     * @param primary the node to replicate; null for a primary, and for any cluster node
+     * @param fixedPort 0 for any free port
+     */
     private LocalServer startNode(@Nullable LocalServer primary, int fixedPort, Deadline deadline) {
         LocalServer node = serverFactory.startNode("node-" + ++lastNodeNumber, fixedPort, primary, deadline);
         dataNodes.add(node);
@@ -135,7 +142,10 @@ public final class LocalDeployment implements AutoCloseable {
         return node;
     }
 
-    /** A replica rewrites its append-only file after the first copy; killed before that, it would come back empty. */
+    /**
+     * Waits until the replicas are in sync, and have finished the AOF rewrite that follows the first sync. A replica that was killed before
+     * that would come back empty.
+     */
     private static void awaitReplicas(LocalServer primary, List<LocalServer> replicas, Deadline deadline) {
         for (LocalServer replica : replicas) {
             if (!deadline.await(() -> isOnline(primary, replica)
@@ -250,11 +260,10 @@ public final class LocalDeployment implements AutoCloseable {
     }
 
     /**
-     * The data node that currently reports that it is the primary. If several do, a node whose history another node continues under a
-     * new replication id is skipped. If several remain, the Sentinel with the newest configuration decides. In a cluster, this is the
-     * owner of slot 0.
+     * The data node that currently reports that it is the primary. If several do, a node is skipped if another node was promoted from its
+     * replication ID. If several remain, the Sentinel with the newest configuration decides. In a cluster, this is the owner of slot 0.
      *
-     * @throws LocalRedisException when no living node says so, or owns slot 0
+     * @throws LocalRedisException when no living node reports that it is the primary, or owns slot 0
      */
     public LocalServer primary() {
         if (settings.isCluster()) {

@@ -33,7 +33,9 @@ public final class LocalEndpoint implements AutoCloseable {
     private final EndpointRules rules;
     private final PortLease lease;
     private final NodeProxy proxy;
+    /** A placeholder that {@link Relay} requires. No faults are ever set on it. */
     private final Link link = new Link("endpoint", () -> {});
+
     private final AtomicLong accepted = new AtomicLong();
     private volatile List<LocalServer> servers;
     /** Only the proxy's thread touches it. */
@@ -159,8 +161,8 @@ public final class LocalEndpoint implements AutoCloseable {
     }
 
     /**
-     * Sends new connections to these servers by turns, beginning with the first. Open connections stay where they are, as when a DNS
-     * name changes. Only an endpoint that {@link Plan#keepConnections keeps connections} takes them along.
+     * Sends new connections to these servers round-robin, beginning with the first. Open connections stay with their server, as when a DNS
+     * name changes. Only an endpoint that {@link Plan#keepConnections keeps connections} moves its open connections too.
      */
     public void moveTo(List<LocalServer> servers) {
         List<LocalServer> chosen = validateServers(servers);
@@ -187,6 +189,7 @@ public final class LocalEndpoint implements AutoCloseable {
         boolean replaced = deadline.await(() -> {
             try {
                 LocalServer primary = deployment.primary();
+                // add() always returns true; the list only carries the result out of the lambda.
                 return !servers.contains(primary) && newPrimary.add(primary);
             } catch (LocalRedisException e) {
                 return false; // the failover is under way

@@ -35,11 +35,13 @@ public final class LocalRedisExtension
         implements BeforeAllCallback, AfterAllCallback, BeforeEachCallback, AfterEachCallback, ParameterResolver {
     private static final int LOG_TAIL_LINES = 50;
 
-    private final LocalRedis plan;
+    private final LocalRedis builder;
     private boolean freshPerTest;
     private boolean keptForWholeRun;
     private boolean flushPerTest;
+    /** How many test classes are between beforeAll and afterAll. Stays 0 for a non-static field, for which JUnit calls neither. */
     private int activeClasses;
+
     private Map<String, Integer> previousPorts = Map.of();
     private @Nullable LocalDeployment deployment;
 
@@ -53,13 +55,13 @@ public final class LocalRedisExtension
         this(LocalRedis.standalone());
     }
 
-    private LocalRedisExtension(LocalRedis plan) {
-        this.plan = plan;
+    private LocalRedisExtension(LocalRedis builder) {
+        this.builder = builder;
     }
 
     /** Any deployment. */
-    public static LocalRedisExtension running(LocalRedis plan) {
-        return new LocalRedisExtension(plan);
+    public static LocalRedisExtension running(LocalRedis builder) {
+        return new LocalRedisExtension(builder);
     }
 
     /** One standalone server. */
@@ -126,7 +128,7 @@ public final class LocalRedisExtension
 
     private synchronized LocalDeployment sharedDeployment() {
         if (deployment == null && isKeptForWholeRun()) {
-            deployment = plan.start();
+            deployment = builder.start();
         }
         if (deployment == null) {
             throw new IllegalStateException("The deployment runs only while tests do");
@@ -152,7 +154,7 @@ public final class LocalRedisExtension
         if (isKeptForWholeRun()) {
             deployment();
         } else if (!freshPerTest && deployment == null) {
-            deployment = plan.startOnPorts(previousPorts);
+            deployment = builder.startOnPorts(previousPorts);
         }
     }
 
@@ -161,7 +163,7 @@ public final class LocalRedisExtension
         if (isKeptForWholeRun() || !freshPerTest) {
             prepareSharedDeployment();
         } else {
-            deploymentsByTest.put(context.getUniqueId(), new TestDeployment(plan.start(), Thread.currentThread()));
+            deploymentsByTest.put(context.getUniqueId(), new TestDeployment(builder.start(), Thread.currentThread()));
         }
     }
 
@@ -170,7 +172,7 @@ public final class LocalRedisExtension
             throw new IllegalStateException("forTheWholeRun() needs a static field: this one is new for each test");
         }
         if (deployment == null) {
-            deployment = plan.start();
+            deployment = builder.start();
         }
         if (flushPerTest) {
             deployment.flushAll();
@@ -181,14 +183,14 @@ public final class LocalRedisExtension
     public void afterEach(ExtensionContext context) {
         TestDeployment ended = deploymentsByTest.remove(context.getUniqueId());
         if (ended == null) {
-            afterShared(context);
+            afterTestOnSharedDeployment(context);
         } else {
             addLogs(context, ended.deployment());
             ended.deployment().close();
         }
     }
 
-    private synchronized void afterShared(ExtensionContext context) {
+    private synchronized void afterTestOnSharedDeployment(ExtensionContext context) {
         if (deployment != null) {
             addLogs(context, deployment);
         }

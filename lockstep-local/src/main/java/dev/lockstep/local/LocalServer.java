@@ -38,6 +38,7 @@ public final class LocalServer {
     private final ProcessReaper reaper;
     private final List<NodeProxy> proxies;
     private volatile @Nullable ServerProcess process;
+    /** The last process that {@link #kill} ended, whose exit is expected. */
     private long killedPid;
 
     LocalServer(ServerSpec spec, ServerBinary binary, ProcessReaper reaper, List<NodeProxy> proxies) {
@@ -151,7 +152,7 @@ public final class LocalServer {
         proxies.forEach(NodeProxy::stopListening);
     }
 
-    /** Logs a server that has ended without being killed by this class. Otherwise that is a fault like any other. */
+    /** If the current process has exited without {@link #kill}, stops its proxies from listening and logs a warning. */
     private synchronized void onProcessExited(ServerProcess exited) {
         if (exited == process && exited.pid() != killedPid) {
             stopListening();
@@ -159,6 +160,7 @@ public final class LocalServer {
         }
     }
 
+    /** Returns the reply to PING, or the error message if the call failed. */
     private String ping() {
         try {
             return String.valueOf(spec.endpoint().call(PROBE_TIMEOUT, "PING"));

@@ -8,30 +8,33 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
- * The proxies in front of one deployment's servers, and the links between all parties.
+ * Injects network faults into a local test deployment, through a TCP proxy in front of each server. Faults are set on a {@link Link}: all
+ * connections between two servers, or between the application and a server. A test can cut or delay each link separately.
  *
- * <p>A proxy can hold the bytes between two servers only if it can identify the caller. So every server connects from its own loopback
- * address, 127.0.x.y, and any other address but {@link #NEAR_ADDRESS} is the application. This works only on Linux: other systems have
- * just 127.0.0.1.
+ * <p>To assign a connection to its link, a proxy must know who opened it. Each server therefore connects from its own loopback address,
+ * 127.0.x.y, and unknown addresses count as the application. This works only on Linux, because other systems have just 127.0.0.1.
  */
 final class Network implements AutoCloseable {
     static final String APPLICATION = "app";
-    /** A client that binds to this address bypasses the faults of the application's links. */
-    static final String NEAR_ADDRESS = "127.0.0.2";
+    /**
+     * A client that binds to this local address gets separate links, named "near", so the faults and latency of the application's links do
+     * not affect it.
+     */
+    static final String FAULT_BYPASS_ADDRESS = "127.0.0.2";
 
     private final Map<String, String> namesByAddress = new ConcurrentHashMap<>();
     private final Map<String, Link> links = new ConcurrentHashMap<>();
     private final List<NodeProxy> proxies = new CopyOnWriteArrayList<>();
 
-    /** The address from which the server of this name calls others. */
-    synchronized String sourceAddress(String server) {
+    /** Allocates and registers the loopback address from which the named server will connect to other servers. */
+    synchronized String allocateSourceAddress(String server) {
         int number = namesByAddress.size() + 1;
         String address = "127.0." + (1 + number / 250) + "." + (1 + number % 250);
         namesByAddress.put(address, server);
         return address;
     }
 
-    /** A proxy in front of one port of a server. Its thread is named after the port's purpose. */
+    /** Creates a proxy that accepts connections on {@code port}, and forwards them to the server's {@code targetPort}. */
     NodeProxy createProxy(String threadName, String server, int port, int targetPort) {
         try {
             NodeProxy proxy = new NodeProxy(
@@ -47,11 +50,11 @@ final class Network implements AutoCloseable {
 
     private Link linkOf(String server, SocketChannel caller) {
         String address = caller.socket().getInetAddress().getHostAddress();
-        String nonServerName = address.equals(NEAR_ADDRESS) ? "near" : APPLICATION;
+        String nonServerName = address.equals(FAULT_BYPASS_ADDRESS) ? "near" : APPLICATION;
         return link(namesByAddress.getOrDefault(address, nonServerName), server);
     }
 
-    /** The link between two names, in whichever order. */
+    /** Returns the link between two named parties, in either order, and creates it on first use. */
     Link link(String one, String other) {
         String name = one.compareTo(other) < 0 ? one + " - " + other : other + " - " + one;
         return links.computeIfAbsent(name, n -> new Link(n, () -> proxies.forEach(NodeProxy::onFaultsChanged)));

@@ -80,7 +80,8 @@ final class NodeProxy implements AutoCloseable {
         } catch (IOException e) {
             throw new LocalRedisException("Cannot stop listening on port " + port, e);
         }
-        // A process that is being started has inherited the socket, and listens too until it closes it.
+        // A child process that is just being forked may have inherited the listening socket, so wait until the port
+        // really refuses connections.
         if (!Deadline.after(SHUTDOWN_TIMEOUT).await(this::refusesConnections)) {
             throw new LocalRedisException(
                     "Port " + port + " still accepts callers " + SHUTDOWN_TIMEOUT + " after it was closed");
@@ -133,7 +134,7 @@ final class NodeProxy implements AutoCloseable {
         dueNanosByConnection.remove(connection);
     }
 
-    /** Makes the proxy re-read the faults; when this returns, no byte passes that should not. */
+    /** Makes the proxy re-read the fault settings. They apply to all bytes that are forwarded after this returns. */
     void onFaultsChanged() {
         runAndRefresh(() -> {});
     }

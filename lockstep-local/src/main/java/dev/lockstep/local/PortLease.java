@@ -67,7 +67,7 @@ final class PortLease implements AutoCloseable {
         }
     }
 
-    /** A port, any if 0 is given, and the one for the bus above it. */
+    /** Leases a data port (any free port for 0) and its cluster bus port, and returns them in that order. */
     static List<PortLease> withBus(int port) {
         if (port + BUS_PORT_OFFSET > 65_535) {
             throw new LocalRedisException(
@@ -102,6 +102,8 @@ final class PortLease implements AutoCloseable {
     private static PortLease lease(int port, boolean reuseAddress) throws IOException {
         Socket holder = new Socket();
         try {
+            // When searching for a free port, bind without SO_REUSEADDR, so that a port that is already leased is
+            // rejected. Then enable it, so that the server can bind too.
             holder.setReuseAddress(reuseAddress);
             holder.bind(loopback(port));
             holder.setReuseAddress(true);

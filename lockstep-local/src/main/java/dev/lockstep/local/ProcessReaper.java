@@ -37,6 +37,10 @@ final class ProcessReaper implements AutoCloseable {
     private static final int SHELL_COUNT = 2;
     private static final long CLOSE_TIMEOUT_SECONDS = 10;
 
+    /**
+     * $1 is the folder to remove, or empty. {@code start_of} reads a process's start time, and {@code is_ours} compares it with a
+     * {@code pid:start} entry.
+     */
     private static final String SCRIPT = """
             trap '' INT TERM HUP
             folder=$1
@@ -173,6 +177,7 @@ final class ProcessReaper implements AutoCloseable {
         try {
             if (Files.isReadable(Path.of("/proc/self/stat"))) {
                 String line = Files.readString(stat);
+                // starttime is field 22, the 20th after the parenthesized command name.
                 return line.substring(line.lastIndexOf(')') + 2).split(" ", -1)[19];
             }
             Process ps = new ProcessBuilder("ps", "-o", "lstart=", "-p", Long.toString(pid)).start();

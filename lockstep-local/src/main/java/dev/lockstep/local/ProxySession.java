@@ -39,18 +39,21 @@ final class ProxySession {
     private final Subscriptions subscriptions = new Subscriptions();
     private final Map<String, Request> authCommands = new LinkedHashMap<>();
     private final Map<String, Request> stateCommands = new LinkedHashMap<>();
+    /** How many confirmations the oldest pending (UN)SUBSCRIBE has received. It gets one per channel. */
     private int subscriptionConfirmations;
+
     private boolean repliesOff;
     private boolean skipNextReply;
     private String clientId = "";
     private boolean acceptingRequests = true;
 
-    /** The MULTI that was sent last, until EXEC or DISCARD is sent. */
-    private @Nullable Request multi;
-    /** What the server has queued since it confirmed MULTI. */
-    private @Nullable List<Request> queued;
+    /** The MULTI of the transaction that the client is sending; null outside a transaction. Updated when requests are sent. */
+    private @Nullable Request openMulti;
+    /** The commands that the server has answered with QUEUED; null outside a transaction. Updated when replies arrive. */
+    private @Nullable List<Request> queuedCommands;
 
     private boolean watching;
+    /** Whether the server was lost during a WATCH, so that the next transaction must fail. */
     private boolean watchLost;
 
     ProxySession(EndpointRules rules, Consumer<Frame> toClient, Consumer<Frame> toServer) {
@@ -78,7 +81,7 @@ final class ProxySession {
 
     /** Handles a request from the client. Returns whether it was forwarded to the server. */
     boolean onRequest(Request request) {
-        if (rules.closesAt(request)) {
+        if (rules.disconnectsOn(request)) {
             acceptingRequests = false;
             return false;
         }
@@ -118,13 +121,13 @@ final class ProxySession {
             case "QUIT" -> acceptingRequests = false;
             case "WATCH" -> watching = true;
             case "MULTI" -> {
-                multi = multi == null ? request : multi;
+                openMulti = openMulti == null ? request : openMulti;
                 if (watchLost) {
                     sendInternal(UNKNOWN_COMMAND); // the WATCH was lost with the old server, so EXEC must fail
                 }
             }
-            case "EXEC", "DISCARD" -> endTransactionIf(multi != null);
-            case "UNWATCH" -> endTransactionIf(multi == null); // after MULTI it is only queued
+            case "EXEC", "DISCARD" -> endTransactionIf(openMulti != null);
+            case "UNWATCH" -> endTransactionIf(openMulti == null); // after MULTI it is only queued
             case "RESET" -> endTransactionIf(true);
             default -> {}
         }
@@ -132,7 +135,7 @@ final class ProxySession {
 
     private void endTransactionIf(boolean ends) {
         if (ends) {
-            multi = null;
+            openMulti = null;
             watching = false;
             watchLost = false;
         }
@@ -148,25 +151,28 @@ final class ProxySession {
     /** Handles a reply or a push from the server. */
     void onReply(Frame frame) throws ProtocolException {
         PendingRequest head = pending.peek();
+        // pushType is empty for an ordinary reply, and otherwise MESSAGE, SUBSCRIBE, etc.
         String pushType = subscriptions.trackPush(
                 frame, head == null ? "" : head.request().name());
+        // Pass on a frame that answers no pending request, such as a Pub/Sub message.
         if (head == null
                 || !(pushType.isEmpty() || pushType.equals(head.request().name()))) {
             toClient.accept(frame);
             return;
         }
+        // An ordinary reply completes the request. A subscription command is complete after its last confirmation.
         if (pushType.isEmpty() || subscriptions.isFullyConfirmed(head.request(), ++subscriptionConfirmations)) {
             pending.remove();
             subscriptionConfirmations = 0;
         }
         if (head.internal()) {
             if (frame.isError() && !head.request().equals(UNKNOWN_COMMAND)) {
-                closeSession(); // or the client would continue without its login, its database or its subscriptions
+                closeSession(); // restoring the login, database or subscriptions failed
             }
             return;
         }
         toClient.accept(head.refusal() != null ? head.refusal() : processReply(head.request(), frame));
-        if (rules.closesAfter(frame)) {
+        if (rules.disconnectsAfter(frame)) {
             closeSession();
         }
     }
@@ -178,21 +184,22 @@ final class ProxySession {
 
     @SuppressWarnings("ReferenceEquality") // a later MULTI is equal, but another transaction
     private Frame processReply(Request request, Frame frame) throws ProtocolException {
-        List<Request> transaction = queued;
+        List<Request> transaction = queuedCommands;
         if (transaction != null && frame.wire().equals("+QUEUED\r\n")) {
             transaction.add(request);
             return frame;
         }
         if (request.name().equals("EXEC") || request.name().equals("DISCARD")) {
-            queued = null;
+            queuedCommands = null;
             return transaction == null ? frame : processExecReply(transaction, frame);
         }
         if (!frame.isError()) {
             trackSuccessfulCommand(request, frame);
             return rules.rewriteReply(request, frame);
         }
-        if (request == multi) {
-            multi = null;
+        // MULTI itself failed, so no transaction is open.
+        if (request == openMulti) {
+            openMulti = null;
         }
         return frame;
     }
@@ -211,12 +218,13 @@ final class ProxySession {
     private void trackSuccessfulCommand(Request request, Frame frame) {
         String name = request.name().equals("CLIENT") ? request.nameWithSubcommand() : request.name();
         switch (name) {
-            case "MULTI" -> queued = new ArrayList<>();
+            case "MULTI" -> queuedCommands = new ArrayList<>();
             case "CLIENT ID" -> clientId = frame.text();
-            // A HELLO without a password must not replace one that has it.
+            // The key includes the argument count, so that a HELLO without a password does not replace a HELLO with a
+            // password.
             case "AUTH", "HELLO" -> putLast(authCommands, name + request.args().size(), request);
             case "RESET" -> {
-                queued = null;
+                queuedCommands = null;
                 authCommands.clear();
                 stateCommands.clear();
                 subscriptions.clear();
@@ -243,7 +251,7 @@ final class ProxySession {
         }
         pending.clear();
         subscriptionConfirmations = 0;
-        queued = null;
+        queuedCommands = null;
         clientId = "";
         watchLost = watching;
     }
@@ -259,9 +267,10 @@ final class ProxySession {
             toServer.accept(Frame.command("CLIENT", "REPLY", repliesWereOff ? "OFF" : "SKIP"));
             repliesOff = repliesWereOff;
         }
-        if (multi != null) {
-            // The start of the transaction is lost, so its rest must not run either.
-            sendInternal(multi);
+        if (openMulti != null) {
+            // The commands queued on the old server are lost. Reopen the transaction with an error in it, so that EXEC
+            // fails.
+            sendInternal(openMulti);
             sendInternal(UNKNOWN_COMMAND);
         }
     }

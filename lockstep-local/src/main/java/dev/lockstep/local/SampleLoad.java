@@ -11,7 +11,8 @@ import java.util.stream.Stream;
  * sorted set of 200,000 members. Send them with any client, to a server or a cluster. Not thread-safe.
  */
 public final class SampleLoad {
-    /* A key that expires soon is only written as a whole. An increment could reach a copy of it just after it has expired there. */
+    /* Keys with a short TTL are only overwritten, never incremented. When this load is copied to another deployment, an increment could
+     * arrive there just after the key has expired. */
 
     /** The large sorted set. One write in 25 changes it. */
     public static final String HOT_KEY = "ranking";

@@ -16,40 +16,45 @@ final class Sentinels {
     private static final List<String> DEFAULT_POLLING = pollingCommand(10_000, 2_000);
     private static final Duration PROBE_TIMEOUT = Duration.ofMillis(500);
 
-    private final LocalRedis plan;
+    private final LocalRedis deploymentSettings;
     private final String primaryName;
     private final List<LocalServer> servers;
     private final List<LocalServer> sharedSentinels = new CopyOnWriteArrayList<>();
 
-    Sentinels(LocalRedis plan, List<LocalServer> servers) {
-        this.plan = plan;
-        this.primaryName = plan.primaryName;
+    Sentinels(LocalRedis deploymentSettings, List<LocalServer> servers) {
+        this.deploymentSettings = deploymentSettings;
+        this.primaryName = deploymentSettings.primaryName;
         this.servers = servers;
     }
 
     /** A Sentinel's settings for a primary, other than its address. They go into its file, or into SENTINEL SET. */
-    static Map<String, String> settings(LocalRedis plan) {
+    static Map<String, String> settings(LocalRedis deploymentSettings) {
         Map<String, String> settings = new LinkedHashMap<>();
-        Login login = plan.login();
+        Login login = deploymentSettings.login();
         if (login != null) {
             if (login.user() != null) {
                 settings.put("auth-user", login.user());
             }
             settings.put("auth-pass", login.password());
         }
-        settings.put("down-after-milliseconds", "" + plan.downAfter.toMillis());
-        settings.put("failover-timeout", "" + plan.failoverTimeout.toMillis());
+        settings.put("down-after-milliseconds", "" + deploymentSettings.downAfter.toMillis());
+        settings.put("failover-timeout", "" + deploymentSettings.failoverTimeout.toMillis());
         return settings;
     }
 
     /** Makes running Sentinels of another deployment monitor this primary too. */
     void monitor(LocalServer primary) {
         List<String> setCommand = new ArrayList<>(List.of("SENTINEL", "SET", primaryName));
-        settings(plan).forEach((name, value) -> setCommand.addAll(List.of(name, value)));
+        settings(deploymentSettings).forEach((name, value) -> setCommand.addAll(List.of(name, value)));
         for (LocalServer sentinel : alive()) {
             try {
                 sentinel.command(
-                        "SENTINEL", "MONITOR", primaryName, primary.host(), "" + primary.port(), "" + plan.quorum);
+                        "SENTINEL",
+                        "MONITOR",
+                        primaryName,
+                        primary.host(),
+                        "" + primary.port(),
+                        "" + deploymentSettings.quorum);
             } catch (LocalRedisException e) {
                 throw new LocalRedisException(
                         e.getMessage() + "\nIf they watch another primary under the name '" + primaryName
@@ -75,9 +80,10 @@ final class Sentinels {
     /** Waits until every living Sentinel sees this many replicas in sync, and every other living Sentinel. */
     void awaitComplete(int replicas, Deadline deadline) {
         List<LocalServer> alive = alive();
+        // Poll fast while waiting. Afterwards restore the default, unless the deployment asked to keep fast polling.
         broadcast(alive, FAST_POLLING);
         alive.forEach(sentinel -> awaitComplete(sentinel, replicas, alive.size() - 1, deadline));
-        if (!plan.quickDemotion) {
+        if (!deploymentSettings.quickDemotion) {
             broadcast(alive, DEFAULT_POLLING);
         }
     }
@@ -90,7 +96,7 @@ final class Sentinels {
             sentinel.command("SENTINEL", "RESET", primaryName);
             awaitComplete(sentinel, replicasLeft, alive.size() - 1, deadline);
         }
-        if (!plan.quickDemotion) {
+        if (!deploymentSettings.quickDemotion) {
             broadcast(alive, DEFAULT_POLLING);
         }
     }

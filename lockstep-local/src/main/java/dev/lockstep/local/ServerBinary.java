@@ -28,7 +28,7 @@ record ServerBinary(Path path, String version) {
     private static final int VERSION_TIMEOUT_SECONDS = 10;
     private static final Pattern VERSION = Pattern.compile("(Redis|Valkey) server v=(\\S+)");
 
-    /** The one given, else the one named by the system property, else the embedded one, else the one on the PATH. */
+    /** Finds the server binary. In order of preference: the given path, the system property, the bundled binary, and the PATH. */
     static ServerBinary find(@Nullable Path given) {
         if (given != null) {
             return check(given, "given as server binary");
@@ -40,7 +40,7 @@ record ServerBinary(Path path, String version) {
         return search(EmbeddedBinary::path, System.getenv().getOrDefault("PATH", ""));
     }
 
-    /** The embedded one if it runs here, else the first one on this PATH that does. */
+    /** Returns the bundled binary if it runs on this machine, and otherwise the first working binary on the search path. */
     static ServerBinary search(Supplier<@Nullable Path> embedded, String searchPath) {
         List<String> failures = new ArrayList<>();
         try {

@@ -22,7 +22,9 @@ final class ServerFactory implements AutoCloseable {
     private final Path folder;
     private final ProcessReaper reaper;
     private final List<PortLease> leases = new CopyOnWriteArrayList<>();
+    /** The proxies that inject network faults; null if the deployment runs without proxies. */
     private final @Nullable Network network;
+
     private @Nullable Certificates certificates;
 
     ServerFactory(LocalRedis settings, ServerBinary binary, Path folder) {
@@ -48,7 +50,7 @@ final class ServerFactory implements AutoCloseable {
         }
     }
 
-    /** Reserves these first, or a server that starts earlier could pick one of them as its free port. */
+    /** Reserves the configured ports before any server starts, so that no server picks one of them as a random free port. */
     private void leaseFixedPorts() {
         int count = settings.isCluster() ? settings.shards * (1 + settings.replicas) : Math.max(1, settings.sentinels);
         for (int i = 0; settings.port != 0 && i < count; i++) {
@@ -103,13 +105,20 @@ final class ServerFactory implements AutoCloseable {
         Endpoint endpoint =
                 new Endpoint(ports.direct(), login, certificates == null ? null : certificates.socketFactory());
         boolean fastPolling = sentinel && settings.quickDemotion && !binary.isBefore7();
-        List<List<String>> afterStart = fastPolling ? List.of(Sentinels.FAST_POLLING) : List.of();
+        List<List<String>> startupCommands = fastPolling ? List.of(Sentinels.FAST_POLLING) : List.of();
         ServerSpec spec =
-                new ServerSpec(name, ports, endpoint, folder.resolve(name), confForPorts.apply(ports), afterStart);
+                new ServerSpec(name, ports, endpoint, folder.resolve(name), confForPorts.apply(ports), startupCommands);
         return new LocalServer(spec, binary, reaper, createProxies(name, ports));
     }
 
+    /**
+     * Reserves a server's ports. The process listens on the <em>direct</em> ports, and everybody else connects to the <em>announced</em>
+     * ports. They are the same unless a proxy listens on the announced ports.
+     *
+     * @param fixedPort the data port to announce; 0 for any free port
+     */
     private Ports allocatePorts(String name, int fixedPort) {
+        // Before Redis 7.0, the cluster bus always listens at a fixed offset from the data port.
         if (settings.isCluster() && binary.isBefore7()) {
             int direct = leaseWithBus(network == null ? fixedPort : 0);
             int directBus = direct + PortLease.BUS_PORT_OFFSET;
@@ -126,6 +135,7 @@ final class ServerFactory implements AutoCloseable {
         return new Ports(announced, direct, announcedBus, network == null ? announcedBus : lease(0));
     }
 
+    /** Reserves the port that the server of this name had in an earlier deployment, if possible, and otherwise any free port. */
     private int leasePreviousPort(String name) {
         Integer previousPort = settings.previousPorts.remove(name);
         if (previousPort != null) {
@@ -167,9 +177,9 @@ final class ServerFactory implements AutoCloseable {
             conf.add("bind", "127.0.0.1");
         } else if (binary.isBefore7()) {
             // Before 7.0, a server connects to others from the first address at which it listens.
-            conf.addPerServer("bind", network.sourceAddress(name) + " 127.0.0.1");
+            conf.addPerServer("bind", network.allocateSourceAddress(name) + " 127.0.0.1");
         } else {
-            conf.add("bind", "127.0.0.1").addPerServer("bind-source-addr", network.sourceAddress(name));
+            conf.add("bind", "127.0.0.1").addPerServer("bind-source-addr", network.allocateSourceAddress(name));
         }
         if (certificates == null) {
             conf.addPerServer("port", ports.direct());

@@ -91,6 +91,7 @@ public final class SlotMove {
         }
         BitSet arrived = cluster.stableSlotsOf(to);
         try (Peers peers = new Peers()) {
+            // The last slot that still has to move; -1 if there is none.
             int lastSlot = slots.stream()
                     .filter(slot -> !arrived.get(slot))
                     .reduce((one, other) -> other)
@@ -111,8 +112,8 @@ public final class SlotMove {
     }
 
     /**
-     * A node that imports a slot ignores the cluster bus for that slot. If the source has been replaced, the node still assigns the
-     * slot to the dead owner, and reports the cluster as down, until a command names the new owner.
+     * Tells the target the current owner of each half-moved slot. An importing node ignores the cluster bus for that slot. After a failover
+     * of the source, it would keep assigning the slot to the dead owner, and report the cluster as down.
      */
     private void announceNewSource() {
         Map<LocalServer, List<ClusterNode>> views = cluster.views();
@@ -142,7 +143,10 @@ public final class SlotMove {
         }
     }
 
-    /** A node refuses keys until it has seen the end of a failover, a little after the new primary says that it is one. */
+    /**
+     * Waits until source and target report the cluster as up, which lags slightly behind a failover. Returns false if the move was stopped
+     * or interrupted.
+     */
     private boolean awaitClusterUp() {
         Deadline deadline = Deadline.after(CLUSTER_WAIT_TIMEOUT);
         for (LocalServer node : List.of(from, to)) {
@@ -197,15 +201,18 @@ public final class SlotMove {
             if (isLast) {
                 awaitOwnerPropagated(slot);
             }
-            // Each of these waits for a file write. Meanwhile the target can begin the next slot.
+            // Do not wait for these replies: each node first writes nodes.conf, and meanwhile the target can begin the
+            // next slot. Other primaries that fail are dropped.
             source.send(slot, assignCommand);
             others.removeIf(other -> !other.trySend(slot, assignCommand));
         }
 
         /**
-         * A node that sees the source release a slot before it sees the target claim it marks the slot as unclaimed. Redis 7.0 clears that
-         * mark only when the target claims another slot. If the node is promoted with the last slot still marked, it gives that slot to the
-         * first claimant, which is its returning predecessor.
+         * Waits until the other nodes have seen the target claim the slot, before the source releases it.
+         *
+         * <p>A node that sees the release first marks the slot as unclaimed. Redis 7.0 clears that mark only when the target claims another
+         * slot, so it would remain for the last slot. If that node were later promoted, it would give the slot to the first claimant: its
+         * former primary, when that returns.
          */
         private void awaitOwnerPropagated(int slot) {
             Deadline deadline = Deadline.after(CLUSTER_WAIT_TIMEOUT);
@@ -222,7 +229,8 @@ public final class SlotMove {
         private void moveKeys(int slot) {
             while (source.call(slot, "CLUSTER", "GETKEYSINSLOT", "" + slot, "" + keysPerStep) instanceof List<?> keys
                     && !keys.isEmpty()) {
-                // MIGRATE does not connect from the server's own address, so a proxy would take it for the application.
+                // Use the direct port. MIGRATE does not connect from the server's own address, so a fault-injecting
+                // proxy would mistake it for the application.
                 List<String> migrate = new ArrayList<>(List.of("MIGRATE", to.host(), "" + to.directPort(), "", "0"));
                 migrate.addAll(List.of("" + migrateTimeout.toMillis(), "REPLACE"));
                 Login login = to.spec().endpoint().login();

@@ -31,6 +31,7 @@ final class SlotPeer implements AutoCloseable {
         }
     }
 
+    /** Sends a command, reads all outstanding replies, and returns this command's reply. The slot is used only in error messages. */
     @Nullable
     Object call(int slot, String... command) {
         send(slot, command);

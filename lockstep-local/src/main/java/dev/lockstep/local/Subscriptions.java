@@ -22,6 +22,7 @@ final class Subscriptions {
             "SSUBSCRIBE",
             new LinkedHashSet<>());
 
+    /** Whether the last confirmation came as a RESP2 array rather than a RESP3 push. */
     private boolean resp2;
 
     /** Whether a command is answered by one confirmation for each channel or pattern. */
@@ -40,7 +41,8 @@ final class Subscriptions {
      * @param pendingCommand the command whose reply is due
      */
     String trackPush(Frame frame, String pendingCommand) throws ProtocolException {
-        // In RESP2 a push looks like any array. But while it is subscribed, a connection can ask for no other arrays.
+        // A RESP3 push has the type '>'. In RESP2 a push is a plain array ('*'), and can occur only while the
+        // connection is subscribing or subscribed.
         boolean mayBePush = frame.type() == '>'
                 || (frame.type() == '*' && (isSubscriptionCommand(pendingCommand) || (resp2 && hasAny())));
         List<Frame> parts = mayBePush ? frame.elements() : List.of();
@@ -49,10 +51,12 @@ final class Subscriptions {
         }
         String kind = parts.get(0).text().toUpperCase(Locale.ROOT);
         Set<String> channels = channelsByCommand.get(toSubscribeCommand(kind));
+        // Not a confirmation: either a message or other push, or an ordinary reply.
         if (channels == null || parts.size() < 2) {
             return frame.type() == '>' || kind.endsWith("MESSAGE") ? kind : "";
         }
         resp2 = frame.type() == '*';
+        // Only the subscribe commands are keys of the map, so any other kind confirms an unsubscribe.
         if (channelsByCommand.containsKey(kind)) {
             channels.add(parts.get(1).text());
         } else {
@@ -61,7 +65,10 @@ final class Subscriptions {
         return kind;
     }
 
-    /** Whether this many confirmations are the whole answer. Without names, each subscription of its kind gets one. */
+    /**
+     * Whether the request has received all its confirmations: one per named channel. An unsubscribe without names is complete when no
+     * subscription of its kind is left.
+     */
     boolean isFullyConfirmed(Request request, int confirmations) {
         return request.args().size() > 1
                 ? confirmations == request.args().size() - 1

@@ -20,27 +20,25 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A bounded copy of a view's values inside this JVM, which reads through to the server, and never returns what is older than
- * the view promises.
+ * A bounded in-process cache that reads through a {@link View}, and never returns a value older than that view's consistency level allows.
  *
  * <pre>{@code
  * try (NearCache<String, String> near = NearCache.over(cache.session(), NearCacheSpec.entries(100_000))) {
- *     near.get("price"); // asks the primary
+ *     near.get("price"); // reads from the primary
  *     near.get("price"); // contacts no server, until a client writes the key
  * }
  * }</pre>
  *
- * <p>It shows what its view shows: with {@code session()} and {@code replica()} all that the session has written or read, with
- * {@code boundedStaleness(t)} every write acknowledged more than {@code t} ago. On top of that, a write of any client is seen as soon
- * as its invalidation arrives, a network's delay after its reply, and at the latest when the {@linkplain NearCacheSpec#lease lease}
- * ends. Over {@code Consistency.primary()} there is no near cache: invalidations may come later than replies. Writes go through the
- * view as usual.
+ * <p>With {@code session()} and {@code replica()}, reads reflect everything that the session has written or read. With
+ * {@code boundedStaleness(t)}, they reflect every write acknowledged more than {@code t} ago. Any client's write also becomes visible when
+ * its invalidation arrives, normally one network delay after its reply, and at the latest after the {@linkplain NearCacheSpec#lease lease}
+ * (the time for which values are served without a heartbeat from the primary). {@code Consistency.primary()} is not supported, since an
+ * invalidation may arrive later than the write's reply. Writes go through the view as usual.
  *
- * <p>Hits return the same object again and again: values must not be changed. Arrays of bytes are copied. Keys need {@code
- * equals} and {@code hashCode}, or must be arrays of bytes. A key that the view's codec does not give back as it was is read, but not
- * kept.
+ * <p>Every hit returns the same object, so values must not be modified. Byte arrays are copied. Keys need {@code equals} and
+ * {@code hashCode}, or must be byte arrays. A key that changes when the view's codec encodes and decodes it is read, but not cached.
  *
- * <p>Thread-safe: one serves all threads of its view. Close it before or after its {@code Lockstep}.
+ * <p>Thread-safe. Close it before or after its {@code Lockstep}.
  *
  * @param <K> key type
  * @param <V> value type

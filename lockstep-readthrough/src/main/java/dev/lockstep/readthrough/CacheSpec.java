@@ -62,6 +62,7 @@ public final class CacheSpec<V> {
                 Duration.ofMinutes(1),
                 Duration.ofSeconds(2),
                 Duration.ZERO);
+        // By default: no near cache, bypass allowed, replicas not set, and no change log.
         return new CacheSpec<>(codec, Agreement.NEVER_OLDER, times, null, true, null, null);
     }
 
@@ -70,7 +71,10 @@ public final class CacheSpec<V> {
         return of(ValueCodec.json(type));
     }
 
-    /** The consistency level; {@link Agreement#NEVER_OLDER} if not set. */
+    /**
+     * The consistency level. With {@link Agreement#NEVER_OLDER}, the default, a read that begins after a commit never gets an older value.
+     * With {@link Agreement#SOON_EQUAL} it may, until the writer has deleted the key after its commit.
+     */
     public CacheSpec<V> agreement(Agreement choice) {
         return new CacheSpec<>(codec, choice, times, near, bypass, replicas, followSpec);
     }
@@ -152,7 +156,7 @@ public final class CacheSpec<V> {
      *     without a reply, reads go to Redis again
      */
     public CacheSpec<V> near(long maxEntries, Duration lease) {
-        NearCacheSpec.entries(maxEntries).lease(lease); // refuses what no near cache can do
+        NearCacheSpec.entries(maxEntries).lease(lease); // called only to validate the arguments
         return new CacheSpec<>(codec, agreement, times, new NearSpec(maxEntries, lease), bypass, replicas, followSpec);
     }
 
@@ -165,9 +169,9 @@ public final class CacheSpec<V> {
     }
 
     /**
-     * Whether the loader may run on a replica of the database, whose values may be old. With true, {@link Agreement#NEVER_OLDER} returns
+     * Whether the loader may run on a replica of the database, whose values may be stale. With true, {@link Agreement#NEVER_OLDER} returns
      * such a value without caching it, and {@link Agreement#SOON_EQUAL} caches it. With false, a load looks for a connection to the
-     * primary. If there is none, the first level throws, and the second returns the replica's value without caching it.
+     * primary. If there is none, a never-older cache throws, and a soon-equal cache returns the replica's value without caching it.
      *
      * <p>If not set: true for a soon-equal cache whose DataSource has never led to a primary, and else false.
      */
@@ -181,14 +185,15 @@ public final class CacheSpec<V> {
     }
 
     /**
-     * Learns of changes from the database's log, so that writers need not tell the cache. An old value then usually goes within
-     * milliseconds. A read that begins more than {@code bound} after a commit never gets an older value, even if no process can read the
-     * log. Writers that tell the cache keep {@link Agreement#NEVER_OLDER}, which the cache must be.
+     * Invalidates entries from the database's change log (WAL or binlog), so that writers need not report their changes. A stale value is
+     * then usually deleted within milliseconds. A read that begins more than {@code bound} after a commit never gets an older value, even
+     * if no process can read the log. The cache must be {@link Agreement#NEVER_OLDER}, and changes that writers do report keep that
+     * guarantee.
      *
-     * @param rules every table that the loader reads, such as {@code offer(product_id), currency(*)}. With a column, its old and new
-     *     values are the changed keys. With {@code *}, any change empties the cache
-     * @param bound from a second to an hour
-     * @throws IllegalArgumentException if the rules cannot be read, or the bound is out of range
+     * @param rules every table that the loader reads, such as {@code offer(product_id), currency(*)}. With a column, its old and new values
+     *     are the changed keys. With {@code *}, any change clears the cache
+     * @param bound the maximum staleness, from a second to an hour
+     * @throws IllegalArgumentException if the rules cannot be parsed, or the bound is out of range
      * @see CachedDatabase#followAs
      */
     public CacheSpec<V> follow(String rules, Duration bound) {

@@ -24,7 +24,7 @@ import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A database and the Redis in front of it, which creates the caches. One instance per process, closed at the end.
+ * Creates the Redis caches of one database. Use one instance per process, and close it at shutdown.
  *
  * <pre>{@code
  * try (Lockstep redis = Lockstep.connect(uri);
@@ -33,9 +33,12 @@ import org.jspecify.annotations.Nullable;
  * }
  * }</pre>
  *
- * <p>For caches that are {@link Agreement#NEVER_OLDER} it keeps one connection to the database, and a thread that reads from it
- * three times a second which history of Redis is valid. Up to four more threads refresh values when needed. With
- * followed caches it has up to three more threads, and two connections that come from no pool.
+ * <p>A {@linkplain Agreement#NEVER_OLDER never-older} cache returns no value older than the last commit. For such caches this object keeps
+ * a dedicated database connection, on which a thread polls the <em>gate</em> three times a second. The gate is a row that records the
+ * replication IDs under which Redis entries are valid. Soon-equal caches are invalidated after the commit, and need neither.
+ *
+ * <p>Up to four more threads refresh values when needed. Caches that follow the database's change log add up to three threads and two
+ * unpooled connections.
  */
 public final class CachedDatabase implements AutoCloseable {
 
@@ -52,7 +55,9 @@ public final class CachedDatabase implements AutoCloseable {
     private final TimeAndRandom timeAndRandom;
     private final ConnectionChecks connectionChecks = new ConnectionChecks(this::gateVerifier, System::nanoTime);
     private final CacheFactory cacheFactory;
+    /** Null until the first never-older cache is created. */
     private volatile @Nullable WriterTransactions transactions;
+
     private volatile boolean redisAccepted;
 
     private CachedDatabase(Lockstep redis, DataSource database, DataSource dedicatedSource) {
@@ -118,7 +123,7 @@ public final class CachedDatabase implements AutoCloseable {
      * @param url a JDBC address that leads straight to the primary, without a pooler
      */
     public CachedDatabase followAs(@Nullable String url, @Nullable String user, @Nullable String password) {
-        cacheFactory.logAccess().overrideLogin(url, user, password);
+        cacheFactory.changeLogSettings().overrideLogin(url, user, password);
         return this;
     }
 
@@ -129,7 +134,7 @@ public final class CachedDatabase implements AutoCloseable {
      * @throws IllegalArgumentException if it is less than 16 MB
      */
     public CachedDatabase maxSlotWalBytes(long bytes) {
-        cacheFactory.logAccess().maxSlotWalBytes(bytes);
+        cacheFactory.changeLogSettings().maxSlotWalBytes(bytes);
         return this;
     }
 
@@ -146,11 +151,13 @@ public final class CachedDatabase implements AutoCloseable {
             return;
         }
         long startNanos = System.nanoTime();
+        // Version 0 means that no topology has been discovered yet.
         while (redis.topology().version() == 0
                 && System.nanoTime() - startNanos < STARTUP_TIMEOUT.toNanos()
                 && !Thread.currentThread().isInterrupted()) {
             LockSupport.parkNanos(STARTUP_POLL_INTERVAL.toNanos());
         }
+        // unkeptPromises() maps each guarantee that this Redis cannot support to the reason.
         String reason = redis.topology().unkeptPromises().get(Promise.DATABASE_CACHE);
         if (reason != null) {
             throw new DatabaseException("A never-older cache cannot use this Redis. "

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Changes {
 
-    /** The Redis keys to delete, by cache and then by the lock ID of their namespace. */
+    /** The Redis keys to delete, by cache and then by the ID of the database lock that covers their namespace. */
     private final Map<ReadThrough<?, ?>, Map<Integer, Set<RedisKey>>> keysByCache = new LinkedHashMap<>();
 
     /** Adds some keys of a cache. */
@@ -46,6 +46,7 @@ public final class Changes {
 
     /** Adds a whole cache, or the namespace of a {@linkplain ReadThrough#in view}. */
     public void addAll(ReadThrough<?, ?> cache) {
+        // Values are valid only while their namespace's generation keys exist, so deleting these keys clears it.
         addRedisKeys(cache, cache.keyspace().generationKeys());
     }
 
@@ -76,7 +77,8 @@ public final class Changes {
     }
 
     /**
-     * What {@link ReadThrough#changing} does, for all at once. Skips caches that are {@link Agreement#SOON_EQUAL}.
+     * Invalidates the changed keys of all never-older caches, which must not return an old value once the commit is visible. Works like
+     * {@link ReadThrough#changing}. Skips {@link Agreement#SOON_EQUAL} caches, which are invalidated by {@link #afterCommit}.
      *
      * @param transaction the connection that has changed the rows and will commit them
      * @throws SQLException if the database refuses; then roll back
@@ -86,7 +88,8 @@ public final class Changes {
     }
 
     /**
-     * As {@link #beforeCommit}, for a transaction that reports its changes in several calls, and waits for near caches only once.
+     * As {@link #beforeCommit}, but does not wait for the near-cache lease: the time for which in-process caches may still serve a deleted
+     * key. A transaction that reports its changes in several calls thus needs to wait only once.
      *
      * @return how long the caller must wait before it commits
      */
@@ -109,6 +112,7 @@ public final class Changes {
         for (Map.Entry<ReadThrough<?, ?>, Map<Integer, Set<RedisKey>>> entry : keysByCache.entrySet()) {
             ReadThrough<?, ?> cache = entry.getKey();
             Invalidator invalidator = cache.invalidator();
+            // Only never-older caches have an invalidator.
             if (invalidator == null) {
                 continue;
             }
@@ -128,11 +132,14 @@ public final class Changes {
         if (invalidators.isEmpty()) {
             return 0;
         }
-        leaseIds.addAll(keysByLock.keySet()); // another process may have opened a namespace as a cache
+        // Another process may use one of these namespaces as a cache. Its lease ID then equals the namespace's lock
+        // ID.
+        leaseIds.addAll(keysByLock.keySet());
         try {
             for (Invalidator invalidator : invalidators) {
                 invalidator.publishLockLocation();
             }
+            // The invalidators share one database, so any of them can handle all keys.
             return invalidators.get(0).invalidate(transaction, keysByLock, leaseIds, deferLeaseWait);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -142,7 +149,7 @@ public final class Changes {
     }
 
     /**
-     * What {@link ReadThrough#changed} does, for all that are {@link Agreement#SOON_EQUAL}: they need it after the commit.
+     * Deletes the changed keys of all {@link Agreement#SOON_EQUAL} caches, like {@link ReadThrough#changed}. Call it after the commit.
      *
      * @throws io.lettuce.core.RedisException if Redis cannot be reached: then older values may stay until they expire
      */
@@ -155,7 +162,8 @@ public final class Changes {
     }
 
     /**
-     * What {@link ReadThrough#changed} does, for all caches: after changes that were committed without {@link #beforeCommit}.
+     * Deletes the changed keys of all caches, of either consistency level, like {@link ReadThrough#changed}. Use it for changes that were
+     * committed without {@link #beforeCommit}.
      *
      * @throws io.lettuce.core.RedisException if Redis cannot be reached: then older values may stay until they expire
      */
@@ -164,8 +172,11 @@ public final class Changes {
     }
 
     /**
-     * As {@link #afterwards}, for caches of one database. Once it has returned, no read of a never-older cache gets an older value: it
-     * waits for near caches, and goes on without Redis, as {@link #beforeCommit} does.
+     * A stronger form of {@link #afterwards}, for caches of one database. Like {@link #beforeCommit}, it waits for near caches, and makes
+     * readers bypass an unreachable Redis. Once it has returned, no read of a never-older cache gets an older value.
+     *
+     * <p>That guarantee needs the database. If the database fails, or the thread is interrupted, this method falls back to a plain DEL and
+     * the wait for near caches. It then does not verify that the DEL reached the Redis primary that readers trust.
      *
      * @throws io.lettuce.core.RedisException if Redis cannot be reached, and a cache is soon-equal or cannot reach its database either
      */

@@ -23,18 +23,18 @@ import org.jspecify.annotations.Nullable;
 public final class PrimaryCheck {
 
     /**
-     * Who has answered a load.
+     * Which kind of server has answered a load.
      *
      * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
      */
     public enum Outcome {
         /** The primary, as far as the load's connections were seen. */
         PRIMARY,
-        /** That is not known, and a second run of the load would tell. */
+        /** The server is unknown. Running the load again would determine it. */
         UNSURE,
         /** A replica that the application has chosen. */
         CHOSEN_REPLICA,
-        /** A former primary, or a replica while no primary can be had. */
+        /** A former primary, or a replica while no primary is available. */
         NO_PRIMARY
     }
 
@@ -45,6 +45,7 @@ public final class PrimaryCheck {
     /** How often the primary had changed when the load began. */
     private long initialChangeCount;
 
+    /** The last server other than the primary that answered the load; null if there was none. */
     private @Nullable ReadOrigin nonPrimaryOrigin;
 
     /** Where the physical connections led before the load used them. */
@@ -56,12 +57,14 @@ public final class PrimaryCheck {
     /** Whether a statement ran in a transaction that makes a read/write-splitting proxy use the primary. */
     private boolean ranPinned;
 
+    /** Whether a statement ran without such a transaction, so that a proxy could have sent it to a replica. */
     private boolean ranUnpinned;
 
     /** Whether a statement ran on a server that was not known as the primary then. */
     private boolean ranUnverified;
 
-    private boolean unsure;
+    /** Whether a check failed or was inconclusive, which makes the outcome {@link Outcome#UNSURE}. */
+    private boolean inconclusive;
 
     PrimaryCheck(ConnectionChecks checks, PrimarySearch.Goal goal) {
         this.checks = checks;
@@ -74,7 +77,7 @@ public final class PrimaryCheck {
         checks.awaitPrimary();
     }
 
-    /** Forgets who has answered so far, before the load runs again. */
+    /** Resets the outcome, before the load runs again. */
     public void restart() {
         initialChangeCount = checks.primaryChangeCount();
         nonPrimaryOrigin = null;
@@ -82,7 +85,7 @@ public final class PrimaryCheck {
         ranPinned = false;
         ranUnpinned = false;
         ranUnverified = false;
-        unsure = false;
+        inconclusive = false;
     }
 
     /**
@@ -96,6 +99,8 @@ public final class PrimaryCheck {
             PrimaryVerifier verifier = checks.verifierFor(connection);
             Connection physical = Sql.physicalConnection(connection);
             LastCheck lastCheck = checks.lastChecks.get(physical);
+            // Keep the connection if a proxy routes each statement anyway, or if an acceptable earlier check is still
+            // valid.
             if (verifier.isReadWriteSplit()
                     || (lastCheck != null
                             && lastCheck.isCurrent(verifier)
@@ -108,7 +113,7 @@ public final class PrimaryCheck {
                 origin = verifier.checkForSuccessor(connection, origin);
             }
             if (lastCheck != null && lastCheck.wasPrimary() && origin.kind() == ReadOrigin.Kind.FORMER_PRIMARY) {
-                Sql.discard(connection); // nobody has chosen it as a replica
+                Sql.discard(connection); // opened for the primary, which has been demoted
                 return true;
             }
             if (getOrStartSearch(verifier).discardIfWrongServer(connection, origin)) {
@@ -168,6 +173,7 @@ public final class PrimaryCheck {
             }
             ranUnpinned = true;
             Connection physical = Sql.physicalConnection(connection);
+            // If a demotion could go unnoticed, an earlier load's check is not enough, so query the server now.
             if (verifier.tracker.mayMissChanges() && !originsBeforeLoad.containsKey(physical)) {
                 originsBeforeLoad.put(physical, verifier.originOf(connection));
             }
@@ -178,7 +184,7 @@ public final class PrimaryCheck {
                 ranUnverified |= !isKnownAtPrimary(connection);
             }
         } catch (SQLException e) {
-            unsure = true; // the statement itself will report the failure
+            inconclusive = true; // the statement itself will report the failure
         }
         return beganTransaction;
     }
@@ -199,7 +205,8 @@ public final class PrimaryCheck {
     public boolean markIfIdle(Connection connection) {
         try {
             OptionalLong writes = mayBeIdle(connection) ? MysqlSession.writeCount(connection) : OptionalLong.empty();
-            // A failed statement does not update the driver's flag, but that query has.
+            // The driver's in-transaction flag is stale after a failed statement. The query above refreshed it, so
+            // check again.
             if (writes.isEmpty() || !mayBeIdle(connection)) {
                 return false;
             }
@@ -211,8 +218,8 @@ public final class PrimaryCheck {
     }
 
     /**
-     * Requires the driver's in-transaction flag to be set now. Otherwise its being clear earlier proves nothing, since a proxy may never
-     * set it.
+     * Whether the transaction has written nothing since {@link #markIfIdle}. The driver's in-transaction flag must be set by now. Otherwise
+     * a proxy may never set the flag, and the transaction may only have appeared idle.
      */
     private boolean hasOnlyReadSinceIdle(Connection connection) throws SQLException {
         OptionalLong writes = writesWhenIdle.get(Sql.physicalConnection(connection));
@@ -231,14 +238,15 @@ public final class PrimaryCheck {
         try {
             PrimaryVerifier verifier = checks.verifierFor(connection);
             boolean forbidsDirtyReads = false;
+            // A pinned load was verified by prepare(). For any other load, query which server answers now.
             if (!ranPinned) {
                 PrimaryVerifier.ServerStatus status = verifier.queryReadRoute(connection);
                 forbidsDirtyReads = status.forbidsDirtyReads();
                 ReadOrigin origin = verifier.originOf(connection, status);
                 recordOrigin(origin);
-                // A successor may have answered before its promotion.
-                unsure |= ranUnverified && origin.kind() == ReadOrigin.Kind.SUCCESSOR;
-                unsure |= !predatesLookup
+                // A newly found primary may still have been a replica when the load ran.
+                inconclusive |= ranUnverified && origin.kind() == ReadOrigin.Kind.SUCCESSOR;
+                inconclusive |= !predatesLookup
                         && verifier.isReadWriteSplit(); // load and check may have been routed differently
                 if (origin.kind() != ReadOrigin.Kind.PRIMARY || verifier.isReadWriteSplit()) {
                     checks.lastChecks.computeIfPresent(
@@ -250,7 +258,7 @@ public final class PrimaryCheck {
                     && checks.readsLatestCommitted(
                             connection, predatesLookup && !hasOnlyReadSinceIdle(connection), forbidsDirtyReads);
         } catch (SQLException e) {
-            unsure |= ranUnverified;
+            inconclusive |= ranUnverified;
             return false;
         }
     }
@@ -274,12 +282,14 @@ public final class PrimaryCheck {
         }
     }
 
-    /** Who has answered since this check was made or restarted. */
+    /** Which kind of server has answered since this check was created or restarted. */
     public Outcome outcome() {
         ReadOrigin origin = nonPrimaryOrigin;
         PrimaryVerifier verifier = checks.currentVerifier();
         boolean mayHaveBeenRerouted = ranUnpinned && isBehindProxy();
-        if (unsure || mayHaveBeenRerouted || (ranUnverified && initialChangeCount != checks.primaryChangeCount())) {
+        if (inconclusive
+                || mayHaveBeenRerouted
+                || (ranUnverified && initialChangeCount != checks.primaryChangeCount())) {
             return Outcome.UNSURE;
         }
         if (origin == null || verifier == null) {

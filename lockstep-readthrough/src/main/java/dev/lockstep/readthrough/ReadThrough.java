@@ -58,7 +58,10 @@ public final class ReadThrough<K, V> {
     /** The cache that this object is a view of, or this object. */
     private final ReadThrough<K, V> root;
 
-    /** Null if the cache has a loader. */
+    /**
+     * Gives each namespace the lifetime of its generation tokens: random IDs in Redis whose deletion clears the namespace. Null if the
+     * cache has a loader.
+     */
     private final @Nullable Function<Namespace, GenerationPolicy> namespacePolicies;
 
     private final Keyspace keyspace;
@@ -69,22 +72,27 @@ public final class ReadThrough<K, V> {
     private final Refreshes<K, V> refreshes;
     private final @Nullable NearValues<K, V> near;
     private final View<String, String> redis;
+    /**
+     * Invalidates keys before a commit, which a never-older cache needs. Null for a soon-equal cache, whose keys are deleted after the
+     * commit.
+     */
     private final @Nullable Invalidator invalidator;
+
     private final LongAdder changeCount;
 
     ReadThrough(CacheComponents<K, V> components) {
         root = this;
         changeCount = new LongAdder();
-        namespacePolicies = components.namespaceNaming();
-        keyspace = components.cells();
+        namespacePolicies = components.namespacePolicies();
+        keyspace = components.keyspace();
         loads = components.loads();
-        nanoClock = components.clock();
+        nanoClock = components.nanoClock();
         warnings = components.warnings();
         reads = components.reads();
         refreshes = components.refreshes();
         near = components.near();
         redis = components.redis();
-        invalidator = components.writer();
+        invalidator = components.invalidator();
     }
 
     private ReadThrough(ReadThrough<K, V> root, Keyspace keyspace) {
@@ -127,7 +135,7 @@ public final class ReadThrough<K, V> {
     }
 
     /**
-     * The value of a key; null if the database has none. While Redis is away, it is loaded from the database.
+     * The value of a key; null if the database has none. While Redis is unreachable, the value is loaded from the database.
      *
      * <p>Do not call it in a transaction that has changed the key: the cache does not see what is not committed.
      *
@@ -148,8 +156,9 @@ public final class ReadThrough<K, V> {
     }
 
     /**
-     * As {@link #lookUp}, for a caller on which the other load may depend, such as a service that it calls. Once a wait has timed out, later
-     * ones last at most twice as long as the load that followed it, which ends when the result is filled or closed.
+     * As {@link #lookUp}, for cases where a running load of the same key may itself be waiting for this caller, for example through a call
+     * to another service. After a wait has timed out, the caller's own load is timed, until its result is filled or closed. Later waits are
+     * limited to twice that time.
      */
     public Lookup<V> lookUpWithAdaptiveWait(K key) {
         return lookUp(key, ReadExecutor.WaitMode.ADAPTIVE);
@@ -182,10 +191,11 @@ public final class ReadThrough<K, V> {
     }
 
     /**
-     * Reports the keys that a transaction changes, as the last step before its commit. Afterwards no reader gets an older
-     * value, whether the transaction commits, rolls back, or ends with this process.
+     * Reports the keys that a transaction changes, as the last step before its commit. Afterwards no reader gets an older value, whether
+     * the transaction commits, rolls back, or ends with this process.
      *
-     * <p>While Redis is away it waits for about 2 seconds, and then goes on without it. Other writers do not wait for this one.
+     * <p>If Redis is unreachable, this method waits for about 2 seconds, and then continues without it. Writers take shared locks and so do
+     * not block each other, except on H2, which has only exclusive row locks.
      *
      * @param transaction the connection that has changed the rows and will commit them
      * @throws IllegalStateException if this cache is {@link Agreement#SOON_EQUAL}
@@ -278,7 +288,7 @@ public final class ReadThrough<K, V> {
         }
     }
 
-    /** Deleting twice is harmless, so a primary that dies meanwhile is no failure. */
+    /** Retries if the outcome is unknown, as when the primary dies, since DEL is idempotent. */
     private void deleteWithRetries(String[] keys) {
         long deadlineNanos = nanoClock.getAsLong() + DELETE_RETRY_NANOS;
         while (true) {
@@ -316,7 +326,7 @@ public final class ReadThrough<K, V> {
         return loads.replicaPolicy.replicaLoadCount.sum();
     }
 
-    /** For a caller that loads by itself, and has to use such an answer: counts it, and logs a warning the first time. */
+    /** Records that a caller's own load was answered by a replica or a former primary. Logs a warning the first time. */
     public void answeredByReplica() {
         loads.replicaPolicy.onUncachedReplicaLoad();
     }

@@ -1,5 +1,7 @@
 /**
- * A Redis cache in front of a database that never returns a value older than the last commit, even during failovers.
+ * A Redis cache in front of a database. At its default consistency level, {@code NEVER_OLDER}, a read that begins after a commit never gets
+ * an older value, even during failovers. This page describes that level. A {@code SOON_EQUAL} cache uses no database locks or tables and
+ * may return older values, as may a cache that is allowed to load from database replicas.
  *
  * <p><b>Slow loads.</b> A writer takes a lock in the database, deletes the key in Redis, and commits. After a miss, a reader sets a
  * <em>claim</em> (a unique placeholder) at the key, checks that the lock is free, loads, and stores the value only if its claim is still

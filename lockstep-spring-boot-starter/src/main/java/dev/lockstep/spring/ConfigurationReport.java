@@ -39,11 +39,11 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
     private final ConfigurableListableBeanFactory beans;
     private final Supplier<Map<String, String>> unboundProperties;
 
-    ConfigurationReport(ConfigurableApplicationContext context, UnboundProperties unread) {
+    ConfigurationReport(ConfigurableApplicationContext context, UnboundProperties unbound) {
         this.context = context;
         this.beans = context.getBeanFactory();
-        // Too slow for each health check.
-        this.unboundProperties = SingletonSupplier.of(unread::report);
+        // Computed once, since it is too slow for each health check.
+        this.unboundProperties = SingletonSupplier.of(unbound::report);
     }
 
     @Override
@@ -62,7 +62,7 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
         }
     }
 
-    /** By {@code factory NAME}, {@code cache NAME} and {@code ignored PROPERTY}. Waits for no server. */
+    /** The report's lines, keyed by {@code factory NAME}, {@code cache NAME} or {@code ignored PROPERTY}. Contacts no server. */
     Map<String, String> entries() {
         return report().entries();
     }
@@ -86,7 +86,7 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
                 factories.add(factory);
                 entries.put("factory " + name, "uses Lockstep, " + factory.deployment());
             } else {
-                FactoryStatus status = describeOther(name, created);
+                FactoryStatus status = describeNonLockstepFactory(name, created);
                 entries.put("factory " + name, status.text());
                 hasWarning |= status.bypassesLockstep();
             }
@@ -118,7 +118,7 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
         return first + "; " + second;
     }
 
-    private FactoryStatus describeOther(String name, boolean created) {
+    private FactoryStatus describeNonLockstepFactory(String name, boolean created) {
         Class<?> type = beans.getType(name, false);
         if (type == null || (!created && type.isAssignableFrom(LettuceConnectionFactory.class))) {
             return new FactoryStatus("not created yet", false);

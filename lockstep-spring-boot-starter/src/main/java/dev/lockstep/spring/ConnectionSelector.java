@@ -35,10 +35,12 @@ final class ConnectionSelector {
     private boolean inTransaction;
     private boolean databaseSelected;
 
-    /** Whether the pipeline has calls on the shared (or the exclusive) connection, which a call on the other must not overtake. */
+    /** Whether the pipeline may have calls in flight on the shared connection, which a transaction must not overtake. */
     private boolean sharedHasCalls;
 
+    /** Whether the pipeline may have transactions in flight on the exclusive connection, which a shared call must not overtake. */
     private boolean exclusiveHasCalls;
+
     private boolean nativeApiExposed;
 
     /**
@@ -120,10 +122,12 @@ final class ConnectionSelector {
     }
 
     private Exclusive<byte[], byte[]> acquireExclusive(byte @Nullable [] key) {
+        // A pipeline that switches to the exclusive connection first waits for its shared calls. If it has switched
+        // before, it now stays there, unless this is a cluster or native calls may bypass this class.
         if (pipeline != null && !needsExclusive() && (sharedHasCalls || nativeApiExposed)) {
             awaitEarlierCalls(pipeline, key);
             pinnedToExclusive = exclusive != null && !nativeApiExposed && !isCluster.getAsBoolean();
-            sharedHasCalls = key != null && isCluster.getAsBoolean(); // other shards may still have some
+            sharedHasCalls = key != null && isCluster.getAsBoolean(); // only the key's shard was awaited
         }
         if (exclusive != null && !needsExclusive() && !exclusive.connection().isOpen()) {
             releaseExclusive();
@@ -146,7 +150,7 @@ final class ConnectionSelector {
         awaitEarlierCalls(connections.shared(ByteArrayCodec.INSTANCE), key);
     }
 
-    /** TOUCH goes to the primary of the key, behind what the pipeline has sent there. */
+    /** Waits for earlier calls by sending a command behind them: TOUCH, which goes to the key's primary, or PING if there is no key. */
     private static void awaitEarlierCalls(StatefulRedisConnection<byte[], byte[]> connection, byte @Nullable [] key) {
         try {
             if (key == null) {
@@ -159,7 +163,10 @@ final class ConnectionSelector {
         }
     }
 
-    /** A pipeline keeps the connection: for its next transaction, and for answers that wait for replicas. */
+    /**
+     * Releases the exclusive connection, unless SELECT or a pipeline still needs it. A pipeline keeps it for its next transaction, and for
+     * replies that await replica confirmation.
+     */
     void endTransaction() {
         inTransaction = false;
         if (exclusive == null || databaseSelected) {

@@ -158,6 +158,8 @@ final class FactoryDeployment {
         Duration commandTimeout = clientConfiguration.getCommandTimeout();
         if (properties.socketTimeout() != null) {
             builder.socketTimeout(properties.socketTimeout());
+            // 250 ms is the default socket timeout, after which a server is suspected; only a shorter command timeout
+            // replaces it.
         } else if (commandTimeout.compareTo(Duration.ofMillis(250)) < 0 && !commandTimeout.isZero()) {
             builder.socketTimeout(commandTimeout);
         }
@@ -186,6 +188,7 @@ final class FactoryDeployment {
                             + " Remove startTls(), or set lockstep.enabled=false");
         }
         SslVerifyMode verify = verifyMode();
+        // No certificate files: trust and key material come from the SSLContext below.
         builder.tls(new Tls(verify, null, null, null));
         if (verify != SslVerifyMode.NONE) {
             builder.sslContext(sslContext(clientConfiguration

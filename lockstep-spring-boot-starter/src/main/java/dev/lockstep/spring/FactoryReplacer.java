@@ -30,7 +30,10 @@ final class FactoryReplacer
         this.environment = environment;
     }
 
-    /** Spring would add this only after it has made the other processors, and the factories that they need. */
+    /**
+     * Registers a post-processor early. Spring registers this one only after it has created the other post-processors, including any
+     * connection factories that they depend on.
+     */
     @Override
     public void postProcessBeanFactory(ConfigurableListableBeanFactory beanFactory) {
         beans.addBeanPostProcessor(new EarlyPostProcessor());
@@ -46,7 +49,10 @@ final class FactoryReplacer
         replacements.forEach(this::checkDurability);
     }
 
-    /** If Redis is down the application starts all the same, and the client refuses each such write before it is sent. */
+    /**
+     * Checks that the endpoint supports writes that wait for replicas. If Redis is down, the check passes; the client later rejects
+     * unsupported writes before sending them.
+     */
     private void checkDurability(LockstepConnectionFactory factory) {
         LockstepProperties.Durability durability =
                 beans.getBean(LockstepProperties.class).durability();
@@ -54,6 +60,7 @@ final class FactoryReplacer
             return;
         }
         factory.initialConnection().await();
+        // unkeptPromises() maps each guarantee that the endpoint cannot support to the reason.
         String reason = factory.lockstep().topology().unkeptPromises().get(Promise.DURABLE_WRITES);
         if (reason != null) {
             throw new IllegalStateException("lockstep.durability.replicas is " + durability.replicas() + ", but "
@@ -103,7 +110,7 @@ final class FactoryReplacer
         builder.listener(keyEventSetting);
         beans.getBeanProvider(LockstepListener.class).orderedStream().forEach(builder::listener);
         customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
-        // An application starts whether or not its servers do.
+        // Connect in the background, so that the application starts even if Redis is down.
         return new LockstepConnectionFactory(builder.connectLater(), deployment, views, keyEventSetting, original);
     }
 
@@ -126,11 +133,14 @@ final class FactoryReplacer
         }
     }
 
-    /** Stands in until Spring has added all processors. Spring would count the same object twice, and warn of every bean. */
+    /**
+     * Replaces factories until Spring has registered all post-processors. It is a separate object, since Spring would count the same one
+     * twice and then log a warning for every bean.
+     */
     private final class EarlyPostProcessor
             implements InstantiationAwareBeanPostProcessor, DestructionAwareBeanPostProcessor {
 
-        /** Moves behind the processors that were added since, which may change the factory's settings. */
+        /** Re-registers this processor to move it to the end, since other processors may still change the factory's settings. */
         @Override
         public boolean postProcessAfterInstantiation(Object bean, String name) {
             if (bean instanceof LettuceConnectionFactory && !beans.isConfigurationFrozen()) {

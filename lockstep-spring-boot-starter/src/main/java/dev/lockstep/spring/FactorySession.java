@@ -32,6 +32,7 @@ final class FactorySession {
     FactorySession(LockstepConnectionFactory factory) {
         this.factory = factory;
         this.matcher = factory.tokenMatcher();
+        // A joined session also sees what the client's shared session has written.
         this.session = factory.lockstep().newJoinedSession();
     }
 
@@ -51,8 +52,11 @@ final class FactorySession {
     }
 
     /**
-     * Continues from the parts of this deployment. If ownership of a part is ambiguous, reads go to the primary instead: a position of
-     * another deployment would be reported as a rollback.
+     * Makes the session's reads at least as recent as this deployment's parts of the token.
+     *
+     * <p>Reads go to the primary if a part is <em>primary-only</em> (it has no positions), or <em>ambiguous</em> (it may belong to this
+     * deployment, but no factory recognizes it). An ambiguous part is not applied, since another deployment's position would be reported as
+     * data lost in a failover.
      */
     void applyToken(Collection<TokenPart> parts, SessionFactories factories) {
         if (!matcher.isTopologyKnownFor(parts)) {
@@ -72,8 +76,8 @@ final class FactorySession {
                 hasAmbiguousPart = true;
             }
         }
-        // If a part did match, an ambiguous one matters only if it may come from a new primary that is not known here
-        // yet.
+        // Ignore an ambiguous part if another part matched and all primaries are reachable, since it is then unlikely
+        // to come from a new primary of this deployment.
         boolean replicasAllowed =
                 !primaryOnly && (!hasAmbiguousPart || (!appliedParts.isEmpty() && matcher.areAllPrimariesReachable()));
         if (replicasAllowed != replicasMayAnswer) {

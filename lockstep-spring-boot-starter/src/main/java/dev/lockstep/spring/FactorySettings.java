@@ -44,7 +44,7 @@ abstract class FactorySettings extends LettuceConnectionFactory {
                 Objects.hash(original.getSentinelConfiguration(), original.getClusterConfiguration()));
     }
 
-    /** The objects that the getters return have setters, too, which Spring reads at each start. */
+    /** Rejects changes made through the mutable configuration objects, which Spring would apply on a restart. */
     @Override
     public void start() {
         if (!isRunning()) {
@@ -79,13 +79,16 @@ abstract class FactorySettings extends LettuceConnectionFactory {
         return method.isEmpty();
     }
 
-    /** Reactive calls always share: none of them can change a connection. */
+    /** Always true when the superclass calls it, for reactive connections: reactive commands cannot change a connection's state. */
     @Override
     public boolean getShareNativeConnection() {
         return original.getShareNativeConnection() || callingSuperclassMethod().isPresent();
     }
 
-    /** The reactive methods cannot be overridden instead, since the classes that they return are not public. */
+    /**
+     * The LettuceConnectionFactory method on the call stack, if any. Its reactive methods cannot be overridden, since their return types
+     * are not public, so the getters above detect them as callers.
+     */
     private static Optional<String> callingSuperclassMethod() {
         return StackWalker.getInstance()
                 .walk(frames -> frames.filter(

@@ -8,7 +8,7 @@ import java.util.concurrent.locks.LockSupport;
 /** Tracks whether a new client has connected for the first time. Until then it knows nothing of the topology. Thread-safe. */
 final class InitialConnection {
 
-    /** Counted from the client's start, so an application whose Redis is down mostly spends it on its other beans. */
+    /** Counted from the client's creation, so that the wait mostly overlaps with the creation of other beans. */
     private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     private static final long POLL_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);

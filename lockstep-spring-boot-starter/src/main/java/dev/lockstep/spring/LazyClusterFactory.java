@@ -43,7 +43,7 @@ final class LazyClusterFactory implements AutoCloseable {
         return clusterFactory;
     }
 
-    /** The application's settings, but Spring Data refuses a single server's options for a cluster. */
+    /** The application's client configuration, with its ClientOptions converted to the ClusterClientOptions that Spring Data requires. */
     private LettuceClientConfiguration clientConfiguration() {
         LettuceClientConfiguration original = standaloneFactory.getClientConfiguration();
         return InterfaceProxy.of(
@@ -53,7 +53,7 @@ final class LazyClusterFactory implements AutoCloseable {
                         : InterfaceProxy.invokeOn(original, method, arguments));
     }
 
-    /** This client is seldom used, so it must find out by itself that a primary has changed. */
+    /** Enables topology refresh, since a rarely used client would otherwise miss failovers. */
     static ClientOptions forCluster(ClientOptions options) {
         return ClusterClientOptions.builder(options)
                 .topologyRefreshOptions(ClusterTopologyRefreshOptions.enabled())

@@ -109,7 +109,7 @@ final class LockstepConnection extends LettuceConnection {
     @Override
     public void select(int database) {
         if (!selector.maySelect() || isCluster.getAsBoolean()) {
-            super.select(database); // refuses
+            super.select(database); // always throws here
         }
         if (isQueueing()) {
             throw new InvalidDataAccessApiUsageException(
@@ -122,7 +122,9 @@ final class LockstepConnection extends LettuceConnection {
         }
     }
 
-    /** The first WATCH changes nothing, so it may wait until its shard serves the slot, as other calls do. */
+    /**
+     * Retries the first WATCH of a transaction until its shard is available. That is safe, since there is no transaction state to lose yet.
+     */
     @Override
     public void watch(byte[]... keys) {
         boolean isFirstWatch = !selector.isInTransaction() && !isPipelined();
@@ -151,7 +153,7 @@ final class LockstepConnection extends LettuceConnection {
         }
     }
 
-    /** A WATCH by name needs a connection of its own, too. */
+    /** A WATCH sent as a raw command needs the exclusive connection too. */
     @Override
     public @Nullable Object execute(String command, byte[]... arguments) {
         if (command.strip().equalsIgnoreCase("WATCH") && arguments.length > 0) {
@@ -181,7 +183,10 @@ final class LockstepConnection extends LettuceConnection {
         }
     }
 
-    /** Runs before Spring Data records the transaction, which would stay recorded if it cannot begin. */
+    /**
+     * Acquires the exclusive connection. Call it before the superclass marks the transaction as open, since a failure would leave that mark
+     * set.
+     */
     private void beginTransaction(byte @Nullable [] key) {
         try {
             selector.beginTransaction(key);

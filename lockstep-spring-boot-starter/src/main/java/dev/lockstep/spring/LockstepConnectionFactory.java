@@ -153,7 +153,7 @@ public class LockstepConnectionFactory extends FactorySettings {
         keyCommandListener = listener;
     }
 
-    /** For the request that this thread works for, if any. */
+    /** The connections of this thread's HTTP request, or else the shared ones, with any timeout set by {@link #within}. */
     private ViewConnections connections() {
         ViewConnections base = connections(RequestSession.current());
         Duration time = TIMEOUT_OVERRIDE.get();
@@ -185,6 +185,7 @@ public class LockstepConnectionFactory extends FactorySettings {
     /** As Spring's own, but without {@link #isClusterAware()}, which is too slow for each call. */
     @Override
     public RedisConnection getConnection() {
+        // Non-null only while this thread runs a custom cache writer against a stub, to see which keys it uses.
         RedisConnection stub = WriterProbe.stubConnection(this);
         if (stub != null) {
             return stub;
@@ -296,6 +297,8 @@ public class LockstepConnectionFactory extends FactorySettings {
         @SuppressWarnings("unchecked")
         Provider(RedisCodec<?, ?> codec) {
             this.codec = codec;
+            // The superclass creates one provider for byte arrays and one for ByteBuffers, which the reactive API
+            // uses.
             if (codec == ByteArrayCodec.INSTANCE) {
                 blockingConnection = sharedConnections.blocking(codec);
             } else {
@@ -338,7 +341,7 @@ public class LockstepConnectionFactory extends FactorySettings {
 
         private StatefulConnection<?, ?> open(Class<?> type) {
             if (type == StatefulRedisPubSubConnection.class) {
-                if (lockstep.topology().version() == 0) { // pubSub() would wait, and hold up the application's start
+                if (lockstep.topology().version() == 0) { // no topology yet: pubSub() would block startup
                     throw new NoPrimaryException("No connection for messages was opened: there is no primary yet");
                 }
                 return lockstep.pubSub(codec);

@@ -27,7 +27,8 @@ record LockstepHealth(boolean isUp, Map<String, String> details) {
     static LockstepHealth of(ListableBeanFactory beans) {
         Map<String, RedisConnectionFactory> factories =
                 new LinkedHashMap<>(beans.getBeansOfType(RedisConnectionFactory.class));
-        // Its servers are those of its replacement, and a PING would wait during a failover.
+        // Skip a replaced Redisson factory: its replacement reports on the same servers, and a PING would block during
+        // a failover.
         factories.values().removeIf(factory -> RedissonConfiguration.isReplaced(factory.getClass(), beans));
         Map<String, String> details = new LinkedHashMap<>();
         boolean up = true;
@@ -46,6 +47,7 @@ record LockstepHealth(boolean isUp, Map<String, String> details) {
                 if (unavailableReason != null) {
                     details.put(prefix + "trouble", unavailableReason);
                 }
+                // Non-null if sentinels that this process cannot reach may have replaced the primary.
                 String isolation = factory.lockstep().isolation();
                 if (isolation != null) {
                     details.put(prefix + "isolation", isolation);
@@ -71,7 +73,7 @@ record LockstepHealth(boolean isUp, Map<String, String> details) {
     /** Why a factory that does not use Lockstep gets no reply; null if it gets one. */
     private static @Nullable String pingFailure(RedisConnectionFactory factory) {
         try (RedisConnection connection = factory.getConnection()) {
-            // as Spring Boot does, since one node may be down
+            // Like Spring Boot, use the cluster state instead of PING, since a single node may be down.
             if (connection instanceof RedisClusterConnection cluster) {
                 String state = cluster.clusterGetClusterInfo().getState();
                 return "ok".equals(state) ? null : "cluster_state is " + state;

@@ -61,11 +61,11 @@ public record LockstepProperties(
     public enum Reads {
         /** The primary. */
         PRIMARY,
-        /** Whichever copy has what was seen. */
+        /** Any server that has everything the session has written or read. */
         SESSION,
-        /** A replica that has what was seen; the primary only if none has. */
+        /** A qualifying replica; the primary only if no replica qualifies. */
         REPLICA,
-        /** The primary; while that is unavailable, a replica that has what was seen. */
+        /** The primary; while it is unavailable, a qualifying replica. */
         PRIMARY_PREFERRED
     }
 
@@ -75,7 +75,7 @@ public record LockstepProperties(
      * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
      */
     public enum Propagation {
-        /** The token does not travel. */
+        /** The token is not sent. */
         NONE,
         /** In the cookie LOCKSTEP. */
         COOKIE,

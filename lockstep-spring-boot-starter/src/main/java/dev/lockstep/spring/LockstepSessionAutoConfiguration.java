@@ -63,7 +63,10 @@ public class LockstepSessionAutoConfiguration {
         }
     }
 
-    /** For threads that the application passes its context to, Reactor's among them: {@code spring.reactor.context-propagation=auto}. */
+    /**
+     * Propagates the request's session to other threads through Micrometer's context propagation, as with
+     * {@code spring.reactor.context-propagation=auto}.
+     */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(ContextRegistry.class)
     @Conditional(PropagationEnabled.class)

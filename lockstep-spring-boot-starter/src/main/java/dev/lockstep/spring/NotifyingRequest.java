@@ -60,7 +60,7 @@ final class NotifyingRequest extends HttpServletRequestWrapper {
         @Override
         public void complete() {
             try {
-                delegate.getResponse(); // fails after the request's end, when the response may serve another one
+                delegate.getResponse(); // throws once the request has ended and its response may be recycled
                 beforeCommit.run();
             } catch (IllegalStateException ended) {
                 // The container decides whether it is an error to complete it now.

@@ -16,7 +16,7 @@ final class PrimaryAwaiter implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(PrimaryAwaiter.class);
 
-    /** Finding the primary of a deployment that runs takes less, also when the JVM has just started. */
+    /** Long enough to discover the primary of a healthy deployment, even in a cold JVM. */
     private static final Duration BRIEF_WAIT = Duration.ofSeconds(1);
 
     private static final long RETRY_DELAY_MILLIS = 100;
@@ -49,7 +49,7 @@ final class PrimaryAwaiter implements AutoCloseable {
         }
     }
 
-    /** Completes when a primary answers; after a wait, on a thread that may block. */
+    /** Returns a future that completes when a primary answers. It is completed by a background thread, on which callbacks may block. */
     synchronized CompletableFuture<Void> whenAvailable() {
         if (available.isDone()) {
             CompletableFuture<Void> result = new CompletableFuture<>();

@@ -61,8 +61,8 @@ record ReactiveCalls(
         } catch (Throwable e) {
             throw new IllegalStateException(e);
         }
-        // Without the request's context, the call may be fire-and-forget, as cache updates are. The response must wait
-        // for it.
+        // If the session came from the thread and not from the Reactor context, the call may be fire-and-forget, as
+        // cache updates are. Track it, so that the HTTP response waits for it.
         return contextSession != null || request == null || blocking ? reply : request.trackPending(reply);
     }
 

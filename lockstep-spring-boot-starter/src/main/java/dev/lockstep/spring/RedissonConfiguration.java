@@ -60,7 +60,10 @@ class RedissonConfiguration {
         return isRedisson(factory) && beans.containsBeanDefinition(BEAN);
     }
 
-    /** Among several factories, a new primary one could move a template to other servers. */
+    /**
+     * Whether Redisson's factory is the only one, and is not {@code @Primary}. With several factories, adding a primary one could move a
+     * template to other servers.
+     */
     static boolean isApplicable(ConfigurableListableBeanFactory beans) {
         String[] names = beans.getBeanNamesForType(RedisConnectionFactory.class, true, false);
         return names.length == 1

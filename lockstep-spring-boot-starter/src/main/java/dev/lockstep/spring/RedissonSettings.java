@@ -41,7 +41,7 @@ final class RedissonSettings {
     private static final Pattern ADDRESS = Pattern.compile(
             "(?:redis|valkey)(?<tls>s)?://(?:(?:(?<user>[^:]*):)?(?<password>.*)@)?\\[?(?<host>[^/\\]]+)]?:(?<port>\\d+)(?:[/?].*)?");
 
-    /** The mean of the random delay that replaces the interval in newer releases. */
+    /** The fallback for newer Redisson releases, which use a random retry delay with this mean instead of a fixed interval. */
     private static final int RETRY_INTERVAL_MILLIS = 1500;
 
     private final Object config;

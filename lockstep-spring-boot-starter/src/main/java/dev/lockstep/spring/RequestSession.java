@@ -119,7 +119,8 @@ final class RequestSession {
         if (receivedParts.isEmpty()) {
             return;
         }
-        // The received parts supersede those that were sent, but not those that a parallel call has added meanwhile.
+        // The received parts supersede the sent parts, but not parts that a parallel call has added meanwhile. A
+        // primary-only part (it has no positions, and forces reads to the primary) supersedes nothing.
         for (TokenPart old : parseToken(sentToken, allFactories)) {
             if (receivedParts.stream()
                     .anyMatch(part -> part.deploymentId().equals(old.deploymentId()) && !part.isPrimaryOnly())) {
@@ -149,14 +150,17 @@ final class RequestSession {
             sessions.values().forEach(session -> appliedBySession.put(session, session.appliedParts()));
             mainSession = main == null ? null : sessions.get(main.factory().lockstep());
         }
-        // Without the lock: the thread that brings a server's answer may need it.
+        // Not under the lock: currentPart() may wait for a reply, and the I/O thread may need the lock.
         List<TokenPart> localParts = new ArrayList<>();
         appliedBySession.forEach((session, applied) -> {
             TokenPart currentPart = session.currentPart();
+            // Current positions replace the incoming parts that the session started from. If they are unknown
+            // (primary-only), all incoming parts stay. If there are none, only primary-only parts stay.
             if (currentPart == null || !currentPart.isPrimaryOnly()) {
                 allParts.removeIf(part -> applied.contains(part) && (currentPart != null || !part.isPrimaryOnly()));
             }
             if (currentPart != null) {
+                // The main deployment's part goes last; see encode().
                 localParts.add(session == mainSession ? localParts.size() : 0, currentPart);
             }
         });

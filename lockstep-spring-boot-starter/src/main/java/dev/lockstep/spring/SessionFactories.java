@@ -41,8 +41,8 @@ record SessionFactories(@Nullable TokenPartMatcher main, List<TokenPartMatcher> 
     }
 
     /**
-     * Interprets a part without a deployment ID. Its sender tracked only one factory and may have written to the others too, so those must
-     * read from their primaries.
+     * Converts a part without a deployment ID into identified parts. Its sender tracked only one factory, but may have written through
+     * others. So each non-main factory that does not own the part gets a primary-only part, which sends its reads to the primary.
      */
     List<TokenPart> resolveUnidentified(TokenPart part) {
         TokenPartMatcher owner = ownerOf(part);

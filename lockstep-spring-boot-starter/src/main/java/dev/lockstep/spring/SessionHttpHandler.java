@@ -105,7 +105,10 @@ final class SessionHttpHandler implements HttpHandler {
             return super.setComplete();
         }
 
-        /** A body may open the web session only when it is subscribed to. */
+        /**
+         * Registers the token action again after a late action, so that it still runs last. A body may open the web session only when it is
+         * subscribed to.
+         */
         @Override
         public void beforeCommit(Supplier<? extends Mono<Void>> action) {
             super.beforeCommit(action);

@@ -42,6 +42,8 @@ final class TokenCodec {
         Map<Long, TokenPart> parts = new LinkedHashMap<>();
         long partIndex = -1;
         String slots = NO_SLOTS;
+        // Each entry has three fields: label, replication ID and offset. In a header's ID, digits 8 to 23 are the
+        // deployment ID, and the rest identify the slots. Entries before any header form the part with index -1.
         for (int i = 1; i < fields.length; i += 3) {
             String replicationId = fields[i + 1];
             long offset = Long.parseLong(fields[i + 2]);
@@ -76,7 +78,8 @@ final class TokenCodec {
     }
 
     /**
-     * Encodes to at most {@link #MAX_LENGTH} characters. The largest parts lose their positions until it fits, the main one last.
+     * Encodes to at most {@link #MAX_LENGTH} characters. Until the text fits, parts become primary-only: they lose their positions, so that
+     * their deployment's reads go to the primary. The largest parts go first, and the main part last.
      *
      * @param main the part that earlier releases read, which must have positions; null if there is none
      * @param onTruncated runs if a part loses its positions

@@ -52,6 +52,7 @@ final class TokenPartMatcher {
                 || shards().stream().anyMatch(shard -> sharesReplicationId(shard, part));
     }
 
+    /** Whether a position of the part has the primary's current or previous replication ID (its "history" or "parent history"). */
     private static boolean sharesReplicationId(Shard shard, TokenPart part) {
         Node primary = shard.primary();
         ReplicationInfo info = primary == null ? null : primary.info();
@@ -68,7 +69,8 @@ final class TokenPartMatcher {
         if (part.deploymentId().equals(TokenPart.NO_DEPLOYMENT_ID)) {
             return isCluster() ? part.isFromCluster() : part.positions().containsKey(shardName());
         }
-        // One service may name a cluster by its nodes, and another one as a single server.
+        // Accept the same mode and primary name. Accept any cluster part too, since another service may configure this
+        // cluster as a standalone server.
         return part.deploymentId().equals(TokenPart.ALL_DEPLOYMENTS)
                 || part.deploymentId().regionMatches(0, deploymentId, 0, MODE_DIGITS)
                 || (isCluster() && part.isFromCluster());

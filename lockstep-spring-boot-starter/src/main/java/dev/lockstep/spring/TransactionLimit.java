@@ -7,20 +7,24 @@ import org.springframework.data.redis.connection.lettuce.LettuceClientConfigurat
 import org.springframework.data.redis.connection.lettuce.LettucePoolingClientConfiguration;
 
 /**
- * Applies the size of the application's pool to concurrent transactions. That protects the server's {@code maxclients}, and bounds the
- * retries of contended WATCHes. A caller exceeds the limit rather than fail or deadlock. Thread-safe.
+ * Limits concurrent Redis transactions to the size of the application's configured pool. That protects the server's {@code maxclients}, and
+ * bounds the retries of contended WATCHes. The limit is soft: a caller that cannot get a permit proceeds without one, rather than fail or
+ * deadlock. Thread-safe.
  */
 final class TransactionLimit {
 
     private static final long STALL_MILLIS = 500;
     private static final int MAX_WAITS = 20;
 
-    /** Not fair, like the pool: a compare-and-set that has queued always finds its value changed. */
+    /** Unfair, like the pool. With a fair queue, each compare-and-set would wait behind others and then find its value changed. */
     private final Semaphore permits;
 
     private final AtomicLong releases = new AtomicLong();
 
-    /** The count of releases at which a caller last saw no progress. Nobody waits until it has risen. */
+    /**
+     * The value of {@link #releases} when a wait last timed out without any release; -1 if none has. Callers do not wait again until the
+     * next release.
+     */
     private volatile long releasesAtStall = -1;
 
     /** @param maxActive not positive for no limit */

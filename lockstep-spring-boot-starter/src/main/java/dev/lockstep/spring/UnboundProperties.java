@@ -95,6 +95,10 @@ final class UnboundProperties {
         return report;
     }
 
+    /**
+     * Explains an unbound property. Lists the valid settings if it is an unknown setting of a cache; otherwise suggests a correction for
+     * its first unknown segment.
+     */
     String advice(String unbound) {
         Matcher cacheSetting = CACHE_SETTING.matcher(unbound);
         if (cacheSetting.matches()) {

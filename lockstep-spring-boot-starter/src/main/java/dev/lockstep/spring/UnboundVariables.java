@@ -61,6 +61,7 @@ record UnboundVariables(List<Class<?>> types, Collection<String> settings, Unary
         return !bound.isEmpty();
     }
 
+    /** Returns advice for a variable, given the words after {@code LOCKSTEP_}; null if it resembles no setting. */
     private @Nullable String advice(List<String> words) {
         List<String> undashed =
                 settings.stream().map(name -> name.replace("-", "")).toList();
@@ -68,6 +69,8 @@ record UnboundVariables(List<Class<?>> types, Collection<String> settings, Unary
             return words.size() == 1 ? null : propertyAdvice.apply("lockstep." + String.join(".", words));
         }
         String advice = null;
+        // A setting's name may span several words. Use the longest leading run of words that resembles one, but stop
+        // at an exact match.
         for (int length = 1; length <= words.size(); length++) {
             String typed = String.join("", words.subList(0, length));
             List<String> nearest = Spelling.nearest(typed, undashed);

@@ -68,7 +68,7 @@ final class ViewConnections {
         return connection;
     }
 
-    /** Replaces a connection that the application has closed by way of getNativeConnection(). */
+    /** Returns the cached connection, or opens one. The application may have closed the cached one through getNativeConnection(). */
     @SuppressWarnings("unchecked")
     private static <K, V> StatefulRedisConnection<K, V> getOrOpen(
             Map<RedisCodec<?, ?>, StatefulRedisConnection<?, ?>> byCodec,

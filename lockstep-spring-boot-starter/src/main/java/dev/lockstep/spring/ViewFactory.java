@@ -71,7 +71,9 @@ record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep
                 : FROM_REPLICAS.contains(readFrom) ? Reads.REPLICA : Reads.SESSION;
     }
 
-    /** For calls that belong to no request of a user. */
+    /**
+     * The view for calls outside an HTTP request. A session view reads from any server that has everything its session has written or read.
+     */
     View<String, String> shared(Lockstep lockstep) {
         return applyProperties(
                 switch (reads) {
@@ -101,6 +103,8 @@ record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep
     }
 
     private View<String, String> applyProperties(View<String, String> view) {
+        // A rollback or lost write is data that a failover has undone; writing() sets how many replicas must confirm a
+        // write.
         View<String, String> configured = view.onRollback(properties.onRollback())
                 .repairing(properties.lostWrites())
                 .writing(properties.durability().policy());

@@ -45,6 +45,8 @@ public final class CutOverOrder {
         return new CutOverOrder(
                 target,
                 MetadataKeys.UNNAMED,
+                // Defaults: hold for a minute, may pause writes, no full comparison while paused, no minimum quiet
+                // period.
                 new CutOverRequest.Options(Duration.ofMinutes(1), true, false, Duration.ZERO),
                 CutOverListener.NONE);
     }

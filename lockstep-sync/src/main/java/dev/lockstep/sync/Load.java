@@ -40,7 +40,11 @@ public final class Load {
         this.listener = listener;
     }
 
-    /** @param asOfMillis if present, each key gets the TTL that it had at this past epoch time */
+    /**
+     * Creates the load that restores a backup. Salvage, eviction and ignoring the target's memory are off.
+     *
+     * @param asOfMillis if present, each key gets the TTL that it had at this past epoch time
+     */
     static Load of(LoadSource source, Deployment target, OptionalLong asOfMillis) {
         return of(source, target, new LoadOptions(asOfMillis, true, false, false, false));
     }
@@ -84,6 +88,7 @@ public final class Load {
             return of(
                     LoadSource.fromPaths(paths),
                     target,
+                    // Keys keep their expiry times. Salvage, eviction and ignoring the target's memory are off.
                     new LoadOptions(OptionalLong.empty(), paths.size() == 1, false, false, false));
         }
     }
@@ -142,6 +147,7 @@ public final class Load {
      * @throws InterruptedException if the thread is interrupted; the listener is warned if the target holds a part of the data
      */
     public LoadResult run() throws InterruptedException {
+        // The last argument says whether the data is written.
         return new LoadRun(options, loadOptions, listener).run(source, target, true);
     }
 

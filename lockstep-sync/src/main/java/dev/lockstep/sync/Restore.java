@@ -38,7 +38,10 @@ public final class Restore {
         return from(folder).latest();
     }
 
-    /** The latest moment that is not after a time. It is refused if the backup has a gap there, missed that second, or has it twice. */
+    /**
+     * The latest moment at or before {@code time}. It is refused if the time is in a gap, if no moment was recorded for that second, or if
+     * that second occurs twice because the clock was set back.
+     */
     public static Restore at(Path folder, Instant time) {
         return from(folder).at(time);
     }
@@ -56,7 +59,9 @@ public final class Restore {
     /** The options for choosing a moment. Immutable. */
     public static final class Choice {
         private final Path folder;
+        /** Counts from 1; 0 if not set. */
         private final int occurrence;
+
         private final boolean salvages;
 
         private Choice(Path folder, int occurrence, boolean salvages) {

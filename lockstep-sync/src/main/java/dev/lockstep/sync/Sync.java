@@ -93,11 +93,12 @@ public final class Sync implements AutoCloseable {
     }
 
     /**
-     * Waits until the target is in sync: every shard is live, and has caught up at least once with the source's last known offset. That
-     * offset is read at the start, and then at each heartbeat.
+     * Waits until the target is in sync: every shard has finished its full copy, and has caught up at least once with the source's last
+     * known offset. That offset is read at the start, and then at each heartbeat.
      *
-     * <p>A key-by-key copy instead requests a catch-up point at this call. If an earlier call timed out, this call reuses its request, so
-     * that polling succeeds. If that request completed between the two calls, it counts only if the timeout is less than a second.
+     * <p>A key-by-key copy, which reads changed keys instead of using PSYNC, has no such offsets. There this call requests a catch-up, and
+     * waits until the changes made before the request are copied. After a timeout, the next call reuses the request, so that polling
+     * succeeds. A request that completed between the two calls counts only if {@code timeout} is less than a second.
      *
      * @return false on timeout
      * @throws SyncException if the copy has ended; the message says why
@@ -170,8 +171,10 @@ public final class Sync implements AutoCloseable {
     }
 
     /**
-     * Stops the copy after the transactions in flight are committed. It can be started again from there. If the last wait was a
-     * successful {@link #awaitInStep} within ten minutes, the copy counts as finished, and a backup of the target does not become stale.
+     * Stops the copy after the transactions in flight are committed. It can be started again from there.
+     *
+     * <p>If the caller's last wait was a successful {@link #awaitInStep} within the last ten minutes, the copy counts as finished rather
+     * than interrupted. A {@link Backup} of the target is then not reported as {@linkplain BackupState#staleReason stale}.
      */
     @Override
     public void close() {

@@ -58,7 +58,7 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
             String trouble,
             boolean isOnlyDelayed) {
 
-        /** A shard whose trouble, if it has one, stalls the copy. */
+        /** Creates an entry with {@code isOnlyDelayed} set to false. */
         public Lane(
                 String shard,
                 Phase phase,

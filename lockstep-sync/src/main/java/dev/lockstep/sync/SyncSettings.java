@@ -56,8 +56,9 @@ public final class SyncSettings {
     }
 
     /**
-     * Makes this process one of several that share the slots of a cluster. All need the same settings otherwise, except for the spool
-     * and the limits, which count for each. Only a {@link CutOverOrder} can cut such a copy over. {@link Member#ONLY} if not set.
+     * Makes this process one of several that divide the slots of a source cluster among them. All members need the same settings, except
+     * for the spool and the limits, which apply per process. Only a {@link CutOverOrder} can cut such a copy over. {@link Member#ONLY} if
+     * not set.
      */
     public SyncSettings member(Member member) {
         Objects.requireNonNull(member);
@@ -94,8 +95,9 @@ public final class SyncSettings {
     }
 
     /**
-     * Lets the copy overwrite a target that a {@link CutOverOrder} has handed to the application, at this time or earlier. If not set,
-     * such a copy refuses to start, and names the time. A later cut-over is protected again.
+     * Lets the copy overwrite a target that was cut over (handed to the application by a {@link CutOverOrder}) at or before {@code time}.
+     * If not set, a copy to such a target refuses to start, and its message gives the time of the cut-over. A later cut-over is protected
+     * again.
      */
     public SyncSettings overwriteCutOver(Instant time) {
         Objects.requireNonNull(time);
@@ -123,8 +125,8 @@ public final class SyncSettings {
     }
 
     /**
-     * For a source that cannot pause writes: the caller stops them before {@link Sync#cutOver}. That then pauses nothing, compares
-     * every key, and fails if the source's command counters show a write meanwhile. Off if not set.
+     * Declares that the caller stops all writers before {@link Sync#cutOver}, for a source that cannot pause writes. The cut-over then
+     * pauses nothing, compares every key, and fails if the source's command counters show a write meanwhile. Off if not set.
      */
     public SyncSettings writesStopped(boolean stopped) {
         return with(next -> next.writesStopped = stopped);
@@ -140,8 +142,8 @@ public final class SyncSettings {
     }
 
     /**
-     * As {@link #psyncCommand(String)}, for one node of a source that has another name at each. In each shard the copy prefers the
-     * nodes that were named.
+     * As {@link #psyncCommand(String)}, for a source where the command's name differs from node to node. In each shard, the copy prefers
+     * the nodes that were passed to this method.
      */
     public SyncSettings psyncCommand(NodeAddress node, String name) {
         return with(next -> next.psyncName = next.psyncName.with(node, name));
@@ -166,9 +168,9 @@ public final class SyncSettings {
     }
 
     /**
-     * Copies only the databases of these numbers, each to that of the same number; all if there is none.
+     * Copies only these databases, each to the target database with the same number. An empty set selects all.
      *
-     * @throws IllegalArgumentException if one is negative
+     * @throws IllegalArgumentException if a number is negative
      */
     public SyncSettings databases(Set<Integer> numbers) {
         if (numbers.stream().anyMatch(number -> number < 0)) {
@@ -188,10 +190,11 @@ public final class SyncSettings {
     }
 
     /**
-     * Replaces the beginning of keys. Either prefix may be empty, which adds or removes one; the longest that fits a key counts. A
-     * key that keeps its name must not begin with a new prefix. The patterns still take the source's names.
+     * Replaces the key prefix {@code from} with {@code to}. An empty {@code from} adds a prefix, and an empty {@code to} removes one. If
+     * several mappings match a key, the longest prefix wins. A key that is not renamed must not begin with a new prefix. Include and
+     * exclude patterns still match the source's names.
      *
-     * @throws IllegalArgumentException if it could give a key the same name as another call does
+     * @throws IllegalArgumentException if this mapping and another could produce the same name
      */
     public SyncSettings mapPrefix(String from, String to) {
         return withKeyMap(selection().mapping().withPrefix(from, to));

@@ -107,7 +107,7 @@ public final class Deployment {
         return settings.sentinelLogin.username();
     }
 
-    /** As {@link #password()}, of the sentinels, which never get that of the data nodes. */
+    /** The password of the sentinels, with the same rules as {@link #password()}. The data nodes' password is never sent to sentinels. */
     public @Nullable String sentinelPassword() {
         return settings.sentinelLogin.password();
     }
@@ -154,12 +154,12 @@ public final class Deployment {
         return settings.heartbeat == null ? Builder.DEFAULT_HEARTBEAT : settings.heartbeat;
     }
 
-    /** Whether {@link #socketTimeout()} was set, also if to its default. */
+    /** Whether {@link #socketTimeout()} was set explicitly, even if to its default value. */
     public boolean hasSocketTimeout() {
         return settings.hasSocketTimeout;
     }
 
-    /** Whether {@link #connectTimeout()} was set, also if to its default. */
+    /** Whether {@link #connectTimeout()} was set explicitly, even if to its default value. */
     public boolean hasConnectTimeout() {
         return settings.hasConnectTimeout;
     }
@@ -214,7 +214,7 @@ public final class Deployment {
         return settings.addressTranslation;
     }
 
-    /** How many sentinels must have answered before their answer counts at start; default 1. */
+    /** How many sentinels must reply at startup before the primary that they name is accepted; default 1. */
     public int minimumSentinels() {
         return settings.minimumSentinels;
     }
@@ -268,7 +268,9 @@ public final class Deployment {
 
     private ClientOptions options(@Nullable Consumer<SslContextBuilder> sslCustomizer) {
         return LettuceSettings.options(
-                this, settings.login.isRenewed() || settings.sentinelLogin.isRenewed(), sslCustomizer);
+                this,
+                settings.login.streamsCredentials() || settings.sentinelLogin.streamsCredentials(),
+                sslCustomizer);
     }
 
     /** The URI of this deployment, passwords masked; settings that only a builder has are left out. */

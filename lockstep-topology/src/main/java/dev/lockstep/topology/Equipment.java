@@ -43,7 +43,12 @@ public final class Equipment {
     private final Set<String> modules = new TreeSet<>();
     private final ServerVersion version;
 
-    /** @param passwordHashes the hashes of its passwords, or {@code nopass}; none if it is switched off */
+    /**
+     * One ACL user.
+     *
+     * @param passwordHashes the hashes of its passwords, or {@code nopass}; empty if the user is disabled
+     * @param permissions its other ACL rules
+     */
     private record User(Set<String> passwordHashes, Set<String> permissions) {
         boolean acceptsPasswordsOf(User other) {
             return passwordHashes.contains("nopass") || passwordHashes.containsAll(other.passwordHashes);
@@ -58,6 +63,7 @@ public final class Equipment {
      */
     public Equipment(List<String> aclList, String info) {
         for (String line : aclList) {
+            // A line is "user NAME RULE...". The rules are partitioned into passwords (true) and permissions (false).
             List<String> words = List.of(line.split(" ", -1));
             Map<Boolean, Set<String>> rules = words.stream()
                     .skip(2)
@@ -76,10 +82,13 @@ public final class Equipment {
 
     /** The users that can log in at this node, but not with the same password at {@code successor}. */
     public List<String> usersLockedOutAt(Equipment successor) {
-        return usersThatDiffer(successor, (here, there) -> !there.acceptsPasswordsOf(here));
+        return usersThatDiffer(successor, (user, successorUser) -> !successorUser.acceptsPasswordsOf(user));
     }
 
-    /** The users that can log in at both, with different rights. None between releases, which spell the same rights differently. */
+    /**
+     * The users that can log in at both nodes, but with different permissions. Empty if the nodes run different minor releases, which print
+     * the same permissions differently.
+     */
     public List<String> usersWithOtherRightsAt(Equipment successor) {
         return usersThatDiffer(
                 successor,
@@ -122,7 +131,10 @@ public final class Equipment {
                 || !(requirepass || soleDefaultUser.passwordHashes.contains("nopass"));
     }
 
-    /** The users with a quote in their name or rules. A server writes them into its configuration file, and cannot read that again. */
+    /**
+     * The users with a quote in their name or rules. A server that writes such a user into its configuration file cannot parse that file
+     * again.
+     */
     public List<String> usersWithQuotes() {
         return users.entrySet().stream()
                 .filter(user ->

@@ -32,7 +32,7 @@ public final class HistoryGraph {
 
     private final Map<String, Edge> parents = new ConcurrentHashMap<>();
 
-    /** Remembers the descent that a primary reports; a replica's report is ignored. */
+    /** Records the parent history and the fork offset that a primary reports; a replica's report is ignored. */
     public void learn(ReplicationInfo info) {
         if (info.role() == Role.PRIMARY && info.parentHistory() != null) {
             continues(info.position().history(), info.parentHistory(), info.parentCut());
@@ -40,10 +40,10 @@ public final class HistoryGraph {
     }
 
     /**
-     * Remembers that a primary took a new history because its first replica attached: it has lost nothing, but reports no parent.
-     * Anything else that happened between the two answers is ignored.
+     * Compares two consecutive replies of one process, and records it if a primary changed its replication ID because its first replica
+     * attached. Such a primary has lost no data, but reports no parent. Any other change is ignored.
      *
-     * @param before what the same process said the last time; null if it is not known
+     * @param before the previous reply; null if it is not known
      */
     public void learnRenaming(@Nullable ReplicationInfo before, ReplicationInfo after) {
         if (before != null
@@ -65,7 +65,7 @@ public final class HistoryGraph {
         }
     }
 
-    /** Whether a chain of known histories leads from {@code child} back to {@code ancestor}, which is another one. */
+    /** Whether {@code child} descends from {@code ancestor} through known histories. A history is not its own descendant. */
     public boolean isDescendant(String child, String ancestor) {
         Set<String> visited = new HashSet<>();
         for (Edge edge = parents.get(child); edge != null && visited.add(edge.parent()); ) {

@@ -29,7 +29,7 @@ public class LentClient extends RedisClient {
         this(sharedResources, recorderAdapter, null);
     }
 
-    /** @param reconnectDelay how long a lost connection waits before each attempt to restore itself; null for what the user has set */
+    /** @param reconnectDelay the delay before each reconnect attempt; null to keep the application's setting */
     protected LentClient(
             ClientResources sharedResources,
             UnaryOperator<CommandLatencyRecorder> recorderAdapter,
@@ -56,7 +56,7 @@ public class LentClient extends RedisClient {
         return (reconnectDelay == null ? builder : builder.reconnectDelay(reconnectDelay)).build();
     }
 
-    /** Lets a slow server's handshake take up to four times the connect timeout, unless the user has set that. */
+    /** Lets a slow server's handshake take up to four times the connect timeout, unless the user has set that timeout explicitly. */
     public void allowSlowHandshakes(Deployment deployment) {
         if (!deployment.hasConnectTimeout()
                 && getResources().nettyCustomizer() instanceof HandshakeTimeoutCustomizer customizer) {

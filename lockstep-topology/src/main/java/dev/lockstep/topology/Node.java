@@ -6,19 +6,18 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One data node as it was last observed.
+ * One data node as the topology watcher last observed it.
  *
  * @param address where clients reach it, after address translation
- * @param runId the id of its process, new at each start; null until it has answered once, and if the endpoint shows none
- * @param info its last answer; null until it has answered once, and if the endpoint shows no replication history
- * @param reachable whether it answered its last probe in time
- * @param problem why it is not reachable, for people; null while it is
- * @param version the server's name and version such as {@code redis 7.0.15}; null until it has answered once, and if the endpoint
- *     shows none
- * @param promotable whether it may become the primary of its shard, as far as known. Not so: a replica of a Sentinel group whose priority
- *     is 0 for every sentinel, one of a Redis Cluster that says {@code nofailover}, and a tool that receives the replication stream but
- *     does not answer as a server
- * @param cause the type of its problem
+ * @param runId the ID of its process, new at each start; null before its first reply, or if the endpoint reports none
+ * @param info its last {@code INFO replication}; null before its first reply, or if the endpoint reports no replication ID
+ * @param reachable whether it answered its last poll in time
+ * @param problem a message that says why it is unreachable; null while it is reachable
+ * @param version the server's name and version such as {@code redis 7.0.15}; null before its first reply, or if the endpoint reports none
+ * @param promotable whether it may become the primary of its shard, as far as known. False for a replica whose priority is 0 for every
+ *     sentinel, a cluster replica flagged {@code nofailover}, and a tool that receives the replication stream but does not answer as a
+ *     server
+ * @param cause the category of {@code problem}
  */
 public record Node(
         NodeAddress address,

@@ -70,7 +70,10 @@ public record RedisCli(String toNode, String nodeOptions, String toSentinel, Str
                 + "'";
     }
 
-    /** Closes the quotes, emits the character with printf, and reopens them. A line break is lost: no one-line form keeps it in dash. */
+    /**
+     * Closes the quotes, emits the character with printf, and reopens them. A newline is dropped, because the dash shell cannot express it
+     * in a one-line command.
+     */
     private static String escapeControl(char control) {
         return "'\"$(printf '\\" + Integer.toOctalString(control) + "')\"'";
     }
@@ -92,7 +95,8 @@ public record RedisCli(String toNode, String nodeOptions, String toSentinel, Str
 
     /** The line that copies a setting's value from one data node to another, without printing it. */
     public String copySetting(NodeAddress from, String setting, NodeAddress to, String targetSetting) {
-        // Without the check of the name, a node that has died meanwhile would give the other one an empty value.
+        // CONFIG GET prints the name and then the value. Checking the name prevents setting an empty value if the
+        // source node has died.
         return at(from, "CONFIG GET " + setting) + " | (read -r name && [ \"$name\" = " + setting
                 + " ] && tr -d '\\n' | " + at(to, "-x CONFIG SET " + targetSetting) + ")";
     }
@@ -107,7 +111,10 @@ public record RedisCli(String toNode, String nodeOptions, String toSentinel, Str
         return lines;
     }
 
-    /** As {@link #forget(String, Collection)}, but each only while the primary answers: a sentinel finds the replicas through it alone. */
+    /**
+     * As {@link #forget(String, Collection)}, but each reset runs only if the primary answers, because a reset sentinel rediscovers the
+     * replicas through the primary.
+     */
     public List<String> forget(String name, Collection<NodeAddress> sentinels, NodeAddress primary) {
         return forget(name, sentinels).stream()
                 .map(reset -> at(primary, "INFO replication") + " | grep -q role:master && " + reset)

@@ -6,22 +6,22 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What one data node answered to {@code INFO replication}: its role, its history, how far it has come in it.
+ * One data node's parsed reply to {@code INFO replication}: its role, replication ID (called "history") and offset.
  *
- * <p>Lockstep relies on this command alone, since no other reports history and offset together. Immutable.
+ * <p>Lockstep relies on this command alone, since no other reports the ID and the offset together. Immutable.
  *
- * @param role what the node says it is
- * @param position its history and offset. On a primary {@code master_repl_offset}; on a replica
- *     {@code slave_repl_offset}, the applied offset, a valid prefix even while its link is down
- * @param parentHistory {@code master_replid2}: the history that this one continues, or null if none
- * @param parentCut {@code second_repl_offset - 1}: the last byte shared with the parent history; -1 without a parent
+ * @param role the role that the node reports
+ * @param position its replication ID and offset. On a primary {@code master_repl_offset}; on a replica {@code slave_repl_offset}, the
+ *     applied offset, which stays valid while its link is down
+ * @param parentHistory {@code master_replid2}: the previous replication ID, or null if none
+ * @param parentCut {@code second_repl_offset - 1}: the last offset shared with the previous replication ID; -1 without one
  * @param backlogActive whether a replication backlog exists; without one a primary's offset does not move
- * @param primary on a replica the address it follows, as configured there; null on a primary
- * @param linkUp on a replica whether {@code master_link_status} is up; true on a primary
- * @param linkDownSeconds on a replica how long the link is down; -1 if it is up, never was up, or on a primary
- * @param syncInProgress on a replica whether a full copy is being received
- * @param priority on a replica {@code slave_priority} (0: never promoted); 0 on a primary
- * @param replicas on a primary the replicas attached to it that say where they are reached
+ * @param primary on a replica, the configured address of its primary; null on a primary
+ * @param linkUp on a replica, whether {@code master_link_status} is up; true on a primary
+ * @param linkDownSeconds on a replica, how long the link has been down; -1 if it is up, never was up, or on a primary
+ * @param syncInProgress on a replica, whether a full sync is in progress
+ * @param priority on a replica, {@code slave_priority} (0: never promoted); 0 on a primary
+ * @param replicas on a primary, the attached replicas that announce a usable address
  */
 public record ReplicationInfo(
         Role role,
@@ -113,7 +113,7 @@ public record ReplicationInfo(
         int port = 0;
         boolean online = false;
         long offset = 0;
-        long lag = -1;
+        long lagSeconds = -1;
         for (String part : line.split(",", -1)) {
             int equals = part.indexOf('=');
             if (equals < 0) {
@@ -125,7 +125,7 @@ public record ReplicationInfo(
                 case "port" -> port = (int) InfoText.number(COMMAND, "port of a replica", value);
                 case "state" -> online = value.equals("online");
                 case "offset" -> offset = InfoText.number(COMMAND, "offset of a replica", value);
-                case "lag" -> lag = InfoText.number(COMMAND, "lag of a replica", value);
+                case "lag" -> lagSeconds = InfoText.number(COMMAND, "lag of a replica", value);
                 default -> {
                     // "type" of newer servers and what later versions add
                 }
@@ -133,6 +133,6 @@ public record ReplicationInfo(
         }
         return host.isBlank() || port < 1 || port > 65535
                 ? null
-                : new AttachedReplica(new NodeAddress(host, port), online, offset, lag);
+                : new AttachedReplica(new NodeAddress(host, port), online, offset, lagSeconds);
     }
 }

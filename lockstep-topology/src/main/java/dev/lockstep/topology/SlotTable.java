@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /** The owner of each slot according to one node of a Redis Cluster, and the slots that this node is migrating or importing. */
 public final class SlotTable {
 
-    /** By the first slot of each run of slots that have one owner, or none. */
+    /** The owner's node ID for each range of consecutive slots, keyed by the range's first slot; empty for an unowned range. */
     private final NavigableMap<Integer, Optional<String>> owners = new TreeMap<>();
 
     private final BitSet movingSlots;

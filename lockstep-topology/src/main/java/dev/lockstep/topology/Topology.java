@@ -12,7 +12,7 @@ import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** A deployment as one list of shards, at one moment. Immutable; compares by value. */
+/** A snapshot of a deployment: its shards, each with its slots, primary and replicas. Immutable; compares by value. */
 public final class Topology {
 
     /** Where a range of slots begins and ends, and the shard that owns it. */
@@ -20,7 +20,7 @@ public final class Topology {
 
     private final long version;
     private final List<Shard> shards;
-    private final Map<Promise, String> unkept;
+    private final Map<Promise, String> unkeptPromises;
     private final Set<Promise> denied;
 
     /** Built lazily: most topologies differ only in offsets, and never serve a slot lookup. */
@@ -41,7 +41,8 @@ public final class Topology {
             long version, List<Shard> shards, Map<Promise, String> unkeptPromises, Set<Promise> deniedPromises) {
         this.version = version;
         this.shards = List.copyOf(shards);
-        this.unkept = unkeptPromises.isEmpty() ? Map.of() : Collections.unmodifiableMap(new EnumMap<>(unkeptPromises));
+        this.unkeptPromises =
+                unkeptPromises.isEmpty() ? Map.of() : Collections.unmodifiableMap(new EnumMap<>(unkeptPromises));
         this.denied = Set.copyOf(deniedPromises);
     }
 
@@ -50,7 +51,7 @@ public final class Topology {
      * checked, as in version 0.
      */
     public Map<Promise, String> unkeptPromises() {
-        return unkept;
+        return unkeptPromises;
     }
 
     /** Those of the {@link #unkeptPromises()} whose reason is a missing ACL permission, rather than a limitation of the endpoint. */
@@ -116,15 +117,15 @@ public final class Topology {
         return other instanceof Topology that
                 && version == that.version
                 && shards.equals(that.shards)
-                && unkept.equals(that.unkept);
+                && unkeptPromises.equals(that.unkeptPromises);
     }
 
     @Override
     public int hashCode() {
-        return Objects.hash(version, shards, unkept);
+        return Objects.hash(version, shards, unkeptPromises);
     }
 
-    /** One line for people: the version, then per shard its primary and replicas, each with where it stands. */
+    /** A one-line summary: the version, and each shard's nodes with their replication positions. */
     @Override
     public String toString() {
         return "Topology " + version + " " + shards;

@@ -10,8 +10,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Watches many deployments on one thread, for long-running monitoring. Its watchers cost far less than others, but learn of a moved slot
- * seconds later, so they must not be used to route commands. Thread-safe.
+ * Runs the {@link TopologyWatcher}s of many deployments on one thread, for long-running monitoring. These watchers cost far less than
+ * separately opened ones, but notice a moved slot seconds later, so they must not be used to route commands. Thread-safe.
  */
 public final class TopologyMonitor implements AutoCloseable {
 

@@ -43,7 +43,7 @@ public final class TopologyWatcher implements AutoCloseable {
     private final PollSchedule schedule;
     private final LongSupplier nanoClock;
     private final AsyncClient client;
-    /** With options of its own, since sentinels may have other certificates. */
+    /** A separate client, because sentinels may need other TLS certificates than data nodes. */
     private final AsyncClient sentinelClient;
 
     private final HistoryGraph histories = new HistoryGraph();
@@ -63,6 +63,11 @@ public final class TopologyWatcher implements AutoCloseable {
     private volatile String problem = "";
     private volatile boolean closed;
 
+    /**
+     * @param isStrict true to require real Redis servers of the configured mode; false to also accept proxies, and a standalone address
+     *     that leads to a cluster
+     * @param sharedLoop the loop of a {@link TopologyMonitor}; null to run on a dedicated thread
+     */
     private TopologyWatcher(
             Deployment deployment,
             ClientResources resources,
@@ -181,10 +186,10 @@ public final class TopologyWatcher implements AutoCloseable {
     }
 
     /**
-     * Waits until there has been a verified primary. Time in which this process stalls does not count: a new JVM with a tenth of a
-     * core needs most of a minute to load its classes.
+     * Waits until a primary has been verified, that is, has reported that role itself. Time in which this process stalls does not count: a
+     * new JVM with a tenth of a core needs most of a minute to load its classes.
      *
-     * @throws TopologyException if there is none within the time that a call may take, with what each server answered
+     * @throws TopologyException if no primary is verified within the call timeout, with each server's reply
      */
     public void awaitPrimary() {
         awaitPrimary(StallAwareTimeout.MAX_STALL_NANOS);
@@ -255,10 +260,7 @@ public final class TopologyWatcher implements AutoCloseable {
         return tracker.current();
     }
 
-    /**
-     * As {@link #current}, also before a primary was ever verified: then it has every node that was asked so far, all of them among the
-     * replicas.
-     */
+    /** As {@link #current}, but also useful before any primary is verified: the result then lists every node polled so far as a replica. */
     public Topology seen() {
         return tracker.currentOrUnverified();
     }
@@ -361,6 +363,7 @@ public final class TopologyWatcher implements AutoCloseable {
 
     /** The longest pause, in nanoseconds, that a caller should make between two attempts to connect to a server that answers. */
     public long dialPause() {
+        // The fully backed-off delay (unlimited attempts) that applies while calls are waiting.
         return schedule.dialDelayNanos(Integer.MAX_VALUE, true);
     }
 

@@ -22,10 +22,10 @@ import org.jspecify.annotations.Nullable;
 public final class Trials implements AutoCloseable {
 
     /**
-     * Whether the nodes of a shard could log in at each other as replicas.
+     * The result of testing whether each node of a shard could log in at the others as a replica.
      *
-     * @param refusals the nodes that refuse a login, each with the nodes that it refuses and its error replies
-     * @param fixes set only logins that the primary has accepted
+     * @param refusals for each node that rejects a login, messages that name the rejected nodes and the error replies
+     * @param fixes the steps that repair the logins; they use only credentials that the primary has accepted
      */
     public record Logins(Map<NodeAddress, List<String>> refusals, List<Fix> fixes) {
 
@@ -61,6 +61,8 @@ public final class Trials implements AutoCloseable {
     public Logins logins(NodeAddress primary, Collection<NodeAddress> nodes) {
         ReplicationLoginCheck check = new ReplicationLoginCheck(connections);
         Map<NodeAddress, List<String>> refusals = new TreeMap<>();
+        // Tests each node as the future primary. The argument false means that the current primary has not been
+        // demoted.
         for (NodeAddress successor : nodes) {
             List<String> objections =
                     check.decide(primary, List.of(successor), nodes, false).objections();

@@ -14,19 +14,19 @@ public final class Access {
     }
 
     /**
-     * Checks an address and a token.
+     * Validates a listen address and a token.
      *
-     * @param listen {@code PORT} for 127.0.0.1, {@code HOST:PORT}, or {@code :PORT} for all addresses. Port 0 takes a free one
-     * @param token what a request must have; null for none
-     * @throws IllegalArgumentException if one of them is malformed, or other machines could ask without a token
+     * @param listen {@code PORT} for 127.0.0.1, {@code HOST:PORT}, or {@code :PORT} for all addresses. Port 0 picks a free port
+     * @param token the token that each request must present; null for none
+     * @throws IllegalArgumentException if either is malformed, or if a non-loopback address has no token
      */
     public static Access of(String listen, @Nullable String token) {
         return new Access(AccessPolicy.of(listen, token));
     }
 
     /**
-     * As {@link #of}, with a token that is read again for each request. While the source has no fit token, perhaps since its file is
-     * being written, the previous one counts.
+     * As {@link #of}, with a token that is read again for each request. While the source has no valid token, for example because its file
+     * is being written, the previous token stays in use.
      *
      * @param tokenSource throws IllegalArgumentException if it has no token
      */

@@ -5,19 +5,21 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a running copy stands, over all shards of its source. {@code sync} serves it as JSON, and {@code watch} reads it.
+ * The progress of a copy (a running {@code lockstep sync} job), over all shards of its source. {@code sync} serves it as JSON, and
+ * {@code lockstep watch} reads it.
  *
  * @param from the source's URI, passwords masked
  * @param to the target's URI, passwords masked
- * @param phase that of the shard that is furthest behind: connecting, full-copy, catch-up or live
- * @param keysPerSecond the recent rate of the full copy; null outside it
- * @param commandsPerSecond the recent rate of the commands after the full copy; null before there is one
- * @param secondsLeft until the full copy is done; null if unknown
- * @param lagBytes how much the target lacks; null before the full copy is done
+ * @param phase the phase of the shard that is furthest behind: connecting, full-copy, catch-up or live
+ * @param keysPerSecond the recent rate of the initial full copy; null in other phases
+ * @param commandsPerSecond the recent rate of replicated commands after the full copy; null until it is known
+ * @param secondsLeft the estimated time until the full copy is done; null if unknown
+ * @param lagBytes how much of the replication stream the target lacks; null before the full copy is done
  * @param lagMillis how long the oldest of those bytes has waited; null before the full copy is done
  * @param problem what blocks the copy; null if nothing does
- * @param comparison the last comparison that has ended; null if there was none
- * @param member such as 0/3, if the process is one of several; the other fields then cover only its slots
+ * @param comparison the last completed comparison of source and target; null if there was none
+ * @param member "index/count", such as 0/3, if the job is split over several processes; the other fields then cover only this process's
+ *     slots
  */
 public record CopyState(
         int schemaVersion,
@@ -36,7 +38,8 @@ public record CopyState(
     /** Checks the fields that every release writes. */
     public CopyState {
         Json.requireFields(from, to, phase);
-        if (member != null && !member.matches("\\d{1,4}/\\d{1,4}")) { // watch lists as many members as it claims
+        // bounded, since watch creates an entry per member
+        if (member != null && !member.matches("\\d{1,4}/\\d{1,4}")) {
             throw new IllegalArgumentException("no member: " + member);
         }
     }

@@ -53,7 +53,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The monitoring service behind {@code lockstep watch}. It monitors Redis deployments, copies (running {@code lockstep sync} jobs) and
- * backups, serves their state over HTTP, and raises alarms.
+ * backups, serves their state over HTTP, and raises alarms for findings (detected problems, also called issues). The "doctor" runs the
+ * health checks of {@code lockstep doctor}.
  *
  * <p>One thread owns the state. It updates it every second and on each topology change, and never blocks on a server or a disk.
  */
@@ -61,7 +62,7 @@ public final class Watch implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(Watch.class);
 
-    /** The polls fall on whole seconds of the monotonic clock. By this much later their answers are in. */
+    /** Servers are polled on whole seconds of the monotonic clock. Each cycle runs this much later, when the replies have arrived. */
     private static final long CYCLE_OFFSET_NANOS = Duration.ofMillis(150).toNanos();
 
     /** Sampling a primary's key counts costs as much as several polls, so the interval grows with the number of servers. */
@@ -79,7 +80,9 @@ public final class Watch implements AutoCloseable {
     private final AlarmDispatcher alarms;
     private final StateEndpoints endpoints;
     private final WebServer server;
+    /** Owns the connections to all monitored deployments. */
     private final Observatory observatory;
+
     private final ScheduledThreadPoolExecutor loop = new ScheduledThreadPoolExecutor(
             1, Threads.daemonFactory("lockstep-watch"), new ThreadPoolExecutor.DiscardPolicy());
     private final ExecutorService ioExecutor = Executors.newCachedThreadPool(Threads.daemonFactory("lockstep-asker"));
@@ -88,7 +91,7 @@ public final class Watch implements AutoCloseable {
     private final List<CopyMonitor> copies = new ArrayList<>();
     private final List<BackupMonitor> backups = new ArrayList<>();
 
-    /** The findings by name, as of the last alarms. */
+    /** The findings last passed to the alarm dispatcher, by the name of the deployment, copy or backup. */
     private final Map<String, List<Issue>> alarmedByName = new HashMap<>();
 
     private volatile Duration sampleInterval = DeploymentMonitor.INTERVAL;
@@ -142,7 +145,7 @@ public final class Watch implements AutoCloseable {
         }
     }
 
-    /** The codes of the findings that only watch has. */
+    /** The codes of the findings that watch reports in addition to those of {@code lockstep doctor}. */
     public static List<String> codes() {
         return Stream.concat(
                         Stream.of(Loss.CODE, ReplicaRules.LAGGING, DoctorScheduler.NOT_EXAMINED),
@@ -151,9 +154,10 @@ public final class Watch implements AutoCloseable {
     }
 
     /**
-     * Sends a test alarm to each receiver, and returns whether all took it. It uses neither the history nor the address of the page.
+     * Sends a test alarm to each receiver, and returns whether all accepted it. It neither opens the history folder nor starts the HTTP
+     * server.
      *
-     * @param lines gets a line about each receiver
+     * @param lines receives one result line per receiver
      */
     public static boolean testAlarm(WatchSettings settings, Consumer<String> lines) throws InterruptedException {
         return AlarmDispatcher.sendTestAlarm(settings.receivers, Clock.systemUTC(), lines);
@@ -278,12 +282,17 @@ public final class Watch implements AutoCloseable {
                 nowMillis));
     }
 
-    /** For copies and backups, which have no history. */
+    /** The variant for copies and backups. They save only their issues, so their change token is a constant. */
     private Verdict raiseAlarms(String name, List<Issue> issues, long nowMillis) {
         return raiseAlarms(name, issues, 0, () -> Stored.of(History.Saved.EMPTY, issues, List.of()), nowMillis);
     }
 
-    /** Raises alarms for the issues that the user has not accepted, and saves the state if that is due. */
+    /**
+     * Raises alarms for the issues that the user has not accepted (silenced), and saves the state if that is due.
+     *
+     * @param changeToken triggers an immediate save when it differs from the previous call's
+     * @return the issues, split into alarming and accepted ones
+     */
     private Verdict raiseAlarms(
             String name, List<Issue> issues, Object changeToken, Supplier<Stored> content, long nowMillis) {
         Verdict verdict = Verdict.of(name, issues, acceptances, nowMillis);
@@ -315,7 +324,7 @@ public final class Watch implements AutoCloseable {
                 && states.stream().allMatch(DeploymentState::examined)
                 && copyViews.stream().allMatch(CopyView::examined)
                 && backupViews.stream().allMatch(BackupView::examined);
-        AlarmView sent = alarms.view();
+        AlarmView alarmView = alarms.view();
         return new WatchState(
                 1,
                 version,
@@ -325,8 +334,8 @@ public final class Watch implements AutoCloseable {
                 worstFirst(states, DeploymentState::findings),
                 worstFirst(copyViews, CopyView::findings),
                 worstFirst(backupViews, BackupView::findings),
-                sent.alarms(),
-                sent.receivers());
+                alarmView.alarms(),
+                alarmView.receivers());
     }
 
     private static <T> List<T> worstFirst(List<T> all, Function<T, List<Issue>> findings) {

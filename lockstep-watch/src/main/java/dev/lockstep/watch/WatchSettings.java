@@ -133,10 +133,10 @@ public final class WatchSettings {
     }
 
     /**
-     * Sends alarms to a service in its own form.
+     * Sends alarms to a service such as Slack or PagerDuty, in that service's format.
      *
-     * @param receiver as after {@code --alarm}, such as {@code slack=file:/etc/lockstep/slack-url}
-     * @param environment has the variables that it names, and those of a proxy
+     * @param receiver the value of {@code --alarm}, such as {@code slack=file:/etc/lockstep/slack-url}
+     * @param environment the environment variables, for {@code env:} references and proxy settings
      */
     public WatchSettings alarm(String receiver, Map<String, String> environment) {
         receivers.add(WebhookReceiver.parse(receiver, environment));

@@ -25,8 +25,8 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
- * {@code lockstep backup}: stores a snapshot of each shard and every later write in a folder. A "moment" is a restore point; an exact one
- * is consistent across all shards.
+ * {@code lockstep backup}: stores a snapshot of each shard and every later write in a folder. A "moment" is a restore point. It is "sound"
+ * if it can be restored, and "exact" if it is consistent across all shards.
  */
 @Command(
         name = "backup",
@@ -168,6 +168,7 @@ public final class BackupCommand implements Callable<Integer> {
             return ExitCode.OK.code();
         }
         Backup backup = common.validate(() -> configureBackup(output));
+        // The arguments: the exit code after Ctrl-C, the task, and what to do after Ctrl-C.
         return StopSignal.run(
                 once || moment != null ? ExitCode.INTERRUPTED : ExitCode.OK,
                 () -> {
@@ -217,6 +218,9 @@ public final class BackupCommand implements Callable<Integer> {
         return momentInterval == null ? backup : backup.momentEvery(momentInterval);
     }
 
+    /**
+     * Applies {@code --keep}. A bare number means seconds, so a value below an hour is probably a mistake, and disables deletion instead.
+     */
     private Backup withRetention(Backup backup, Output output) {
         if (!common.isGiven("--keep")) {
             return backup;

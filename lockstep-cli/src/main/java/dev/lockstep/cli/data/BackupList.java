@@ -37,7 +37,16 @@ record BackupList(
             @Nullable Long lastKeys,
             long bytes) {}
 
-    /** A loss of keys that the backup detected at the source, with one candidate restore point before it. A pinned one does not expire. */
+    /**
+     * A loss of keys that the backup detected at the source, with one restore point from before the loss.
+     *
+     * @param time when the loss was detected
+     * @param what a description of the loss
+     * @param moment the restore point's name
+     * @param keys the number of keys at the restore point; null if unknown
+     * @param pinned whether the restore point is exempt from expiry
+     * @param candidate how the restore point was chosen, since one loss may have several
+     */
     record Incident(
             Instant time,
             String what,
@@ -90,6 +99,7 @@ record BackupList(
                         ? ""
                         : ", made with --keep " + DurationConverter.format(Duration.ofSeconds(keepSeconds)))
                 + ". This list compares no checksums; verify does.");
+        // A title that starts with '>' aligns its column to the right.
         Table table = new Table("FROM", "TO", ">KEYS FROM", ">KEYS TO", ">SIZE", "THEN");
         for (Period period : periods) {
             String gapNote = gaps.stream()

@@ -116,14 +116,19 @@ public final class CutOverCommand implements Callable<Integer> {
             }
         });
         return StopSignal.run(ExitCode.INTERRUPTED, () -> {
+            // give() submits the request, and waits for the result of the cut-over.
             OrderedCutOver result = request.give();
+            // false: this command has no key patterns of its own.
             CutOverFacts facts = CutOverFacts.of(to, false, result);
             output.result(facts, stdout -> facts.print(stdout, adviceAfterFailure(facts)));
             return facts.exitCode();
         });
     }
 
-    /** Says how to continue. No later cut-over can succeed while the two sides differ. */
+    /**
+     * Says how to continue. If the two sides differ, no later cut-over can succeed, so the advice is to delete sync's checkpoint key, which
+     * forces a full copy.
+     */
     private String adviceAfterFailure(CutOverFacts facts) {
         return "sync keeps running"
                 + (facts.exitCode() == ExitCode.FINDINGS

@@ -25,7 +25,11 @@ record CutOverFacts(
         long heldMillis,
         VerifyFacts verification) {
 
-    /** @param byPattern whether patterns chose the keys */
+    /**
+     * Summarizes a finished cut-over.
+     *
+     * @param byPattern whether {@code --include} or {@code --exclude} selected the keys
+     */
     static CutOverFacts of(Deployment to, boolean byPattern, OrderedCutOver result) {
         CutOver outcome = result.cutOver();
         return new CutOverFacts(
@@ -63,6 +67,7 @@ record CutOverFacts(
     }
 
     private static String formatMillis(long millis) {
+        // Turns ISO 8601's "PT1M30S" into "1m30s".
         return Duration.ofMillis(millis).toString().substring(2).toLowerCase(Locale.ROOT);
     }
 }

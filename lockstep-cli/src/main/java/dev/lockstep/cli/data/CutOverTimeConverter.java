@@ -4,7 +4,10 @@ import java.time.Instant;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Parses the timestamp of an earlier cut-over for {@code --overwrite-cut-over}. Accepts the time formats of {@code restore --until}. */
+/**
+ * Parses the value of {@code sync --overwrite-cut-over}: the time of the earlier cut-over (the end of a migration) whose target may be
+ * overwritten. Accepts the time formats of {@code restore --until}.
+ */
 final class CutOverTimeConverter implements ITypeConverter<Instant> {
     @Override
     public Instant convert(String text) {

@@ -36,9 +36,10 @@ record FolderFacts(
         @Nullable AgeCheck maxAge) {
 
     /**
-     * The result of {@code --max-age}.
+     * The result of {@code --max-age}. It also fails for a stale backup, whose source no longer receives the application's writes.
      *
      * @param restores the time of the latest restore point; null if it cannot be restored
+     * @param why the reason for the result
      */
     record AgeCheck(boolean ok, @Nullable String restores, String why) {
 

@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** The options shared by {@code restore} and {@code sync --from file:PATH}. Runs a load with them. */
+/** The options for loading RDB or AOF files into a deployment, shared by {@code restore} and {@code sync --from file:PATH}. */
 final class LoadTargetOptions {
 
     @Option(
@@ -31,6 +31,7 @@ final class LoadTargetOptions {
             order = 13)
     private @Nullable Path keptKeysFile;
 
+    /** Runs the load with these options, or only checks it if {@code dryRun} is set, and returns a summary. */
     LoadFacts run(
             Load load,
             Deployment target,

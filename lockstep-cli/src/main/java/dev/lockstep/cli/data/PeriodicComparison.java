@@ -47,6 +47,8 @@ final class PeriodicComparison implements MeterBinder, AutoCloseable {
 
     /** @param verify selects the same keys as the copy */
     PeriodicComparison(Verify verify, Duration interval, Supplier<SyncProgress> progress) {
+        // patience() is the time that a differing key gets to become equal. named(1) lists only one differing key, as
+        // an example.
         this.verify = verify.patience(SETTLE_TIMEOUT).named(1);
         this.interval = interval;
         this.progress = progress;
@@ -80,6 +82,7 @@ final class PeriodicComparison implements MeterBinder, AutoCloseable {
 
     private boolean isLive() {
         SyncProgress current = progress.get();
+        // A lane is the progress of one source shard, and trouble() is its current problem, if any.
         return !current.lanes().isEmpty()
                 && current.lanes().stream()
                         .allMatch(shard -> shard.phase() == SyncProgress.Phase.LIVE

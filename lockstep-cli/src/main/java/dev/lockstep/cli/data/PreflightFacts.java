@@ -43,6 +43,7 @@ record PreflightFacts(int schemaVersion, String from, String to, boolean ready, 
             String weight = finding.weight().equals("OK")
                     ? "ok       "
                     : finding.weight().equals("FAILS") ? "FAILS    " : "warning  ";
+            // inert() makes the text harmless if it is pasted into a shell.
             output.line(weight
                     + ShellText.inert(finding.seen() + (finding.advice().isEmpty() ? "" : ". " + finding.advice())));
         }

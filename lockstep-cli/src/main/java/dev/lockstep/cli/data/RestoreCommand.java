@@ -62,7 +62,9 @@ public final class RestoreCommand implements Callable<Integer> {
 
     /** The values of {@code --expiry}. */
     private enum Expiry {
+        /** Keys keep their original expiry times. */
         TRUE,
+        /** Each key gets the remaining TTL that it had at the restore point. */
         AS_THEN;
 
         @Override
@@ -174,6 +176,7 @@ public final class RestoreCommand implements Callable<Integer> {
             }
             output.result(facts, facts::print);
             LoadFacts load = facts.load();
+            // Anything that --salvage has left out is a finding. There is no load with --into.
             return !facts.leftOut().isEmpty() ? ExitCode.FINDINGS : load == null ? ExitCode.OK : load.exitCode();
         });
     }

@@ -57,6 +57,7 @@ record RestoreFacts(
         if (load != null) {
             load.print(output);
         }
+        // For each folder, print the command that starts a server from it.
         int port = FIRST_PORT;
         for (Folder folder : folders) {
             output.line(serverExecutable(Path.of(folder.path)) + " --appendonly yes --dir '"

@@ -19,7 +19,7 @@ import picocli.CommandLine.TypeConversionException;
  */
 record SourceArgument(@Nullable Deployment deployment, List<Path> files) {
 
-    private static final String FILE = "(?i)^file:(//(localhost)?(?=/))?";
+    private static final String FILE_SCHEME_REGEX = "(?i)^file:(//(localhost)?(?=/))?";
 
     /** Reads a URI, or {@code file:} and paths with commas between them. */
     static final class Converter implements ITypeConverter<SourceArgument> {
@@ -31,7 +31,7 @@ record SourceArgument(@Nullable Deployment deployment, List<Path> files) {
                 }
                 return new SourceArgument(new DeploymentConverter.ForSource().convert(text), List.of());
             }
-            // A comma may be part of a name.
+            // A file name may contain a comma, so split at commas only if no file has the whole name.
             return new SourceArgument(
                     null,
                     Files.exists(path(text))
@@ -43,7 +43,7 @@ record SourceArgument(@Nullable Deployment deployment, List<Path> files) {
         }
 
         private static Path path(String text) {
-            String path = text.replaceFirst(FILE, "");
+            String path = text.replaceFirst(FILE_SCHEME_REGEX, "");
             if (path.isEmpty()) {
                 throw new TypeConversionException("a path is empty; expected one such as file:dump.rdb");
             }

@@ -39,7 +39,10 @@ import picocli.CommandLine.Option;
 
 /**
  * {@code lockstep sync}: continuously replicates one deployment to another, or loads files once. A member is one of several processes that
- * share a copy. A cut-over ends a migration: it pauses the source, compares both sides, and stops the copy.
+ * share a copy. The records named {@code ...Facts} are results that print as text or as JSON.
+ *
+ * <p>A cut-over ends a migration: it pauses the source, compares both sides, and stops the copy. It is started by {@code --cut-over}, or by
+ * an order (a request) from the separate command {@code lockstep cut-over}. {@link OrderedCutOver} is its result in both cases.
  */
 @Command(
         name = "sync",
@@ -376,24 +379,29 @@ public final class SyncCommand implements Callable<Integer> {
                 if (verifyInterval != null) {
                     service.startComparing(verify.slots(sync.slots()), verifyInterval);
                 }
-                Optional<OrderedCutOver> requestedCutOver;
+                Optional<OrderedCutOver> cutOverResult;
                 try {
-                    requestedCutOver = monitor(sync, rates, log, output);
+                    cutOverResult = monitor(sync, rates, log, output);
                 } finally {
                     service.stopComparing();
                 }
-                if (requestedCutOver.isPresent() && serviceOptions.isLogEnabled()) {
+                if (cutOverResult.isPresent() && serviceOptions.isLogEnabled()) {
                     log.info("The cut-over is done, and the copy has ended. A restarted sync refuses this target");
                     return ExitCode.OK;
                 }
                 return cutOver
                         ? cutOver(sync, output)
-                        : requestedCutOver.map(end -> report(end, output)).orElse(ExitCode.OK);
+                        : cutOverResult.map(end -> report(end, output)).orElse(ExitCode.OK);
             }
         }
     }
 
-    /** Shows the progress until the copy is stopped, a cut-over request has ended it, or it has caught up if that is the goal. */
+    /**
+     * Shows the progress until the copy has caught up (with {@code --until-caught-up} or {@code --cut-over}), or otherwise until an order
+     * from {@code lockstep cut-over} has ended it.
+     *
+     * @return the result of the ordered cut-over; empty if the copy has only caught up
+     */
     private Optional<OrderedCutOver> monitor(Sync sync, SyncRateTracker rates, SyncLog log, Output output)
             throws InterruptedException {
         // Check at least once a second, so that a failure ends the command even if --interval is long.
@@ -412,6 +420,7 @@ public final class SyncCommand implements Callable<Integer> {
                 }
             };
             if (untilCaughtUp || cutOver) {
+                // awaitInStep() returns true once the target has caught up with the source.
                 do {
                     onProgress.accept(sync.progress());
                     log.throwIfSourceIsEmpty();
@@ -420,24 +429,27 @@ public final class SyncCommand implements Callable<Integer> {
                 return Optional.empty();
             }
             sync.acceptOrders(newVerify(), log);
-            Optional<OrderedCutOver> requestedCutOver;
+            Optional<OrderedCutOver> cutOverResult;
             do {
                 onProgress.accept(sync.progress());
-                requestedCutOver = sync.awaitOrderedCutOver(pollInterval);
-            } while (requestedCutOver.isEmpty());
-            return requestedCutOver;
+                cutOverResult = sync.awaitOrderedCutOver(pollInterval);
+            } while (cutOverResult.isEmpty());
+            return cutOverResult;
         }
     }
 
     private ExitCode cutOver(Sync sync, Output output) throws InterruptedException {
         AtomicReference<@Nullable VerifyResult> verifyResult = new AtomicReference<>();
-        Proof liveCheck = newVerify().liveProof(verifyResult::set);
+        // A Proof compares source and target, and holds() returns whether they are equal. This one compares most keys
+        // before the pause, and during the pause only those that have changed since.
+        Proof incrementalComparison = newVerify().liveProof(verifyResult::set);
         CutOver result;
         try {
-            // Wrapped in a lambda, the check is no longer incremental: it compares every key during the pause.
+            // For --compare-paused, pass a Proof that implements only holds(). It does no work before the pause, so
+            // every key is compared during the pause.
             result = sync.cutOver(
                     extraPause,
-                    comparePaused ? () -> liveCheck.holds() : liveCheck,
+                    comparePaused ? () -> incrementalComparison.holds() : incrementalComparison,
                     output.isJson() ? text -> {} : output::line);
         } catch (TopologyException e) { // not a failure to connect: the copy was already running
             throw new SyncException(

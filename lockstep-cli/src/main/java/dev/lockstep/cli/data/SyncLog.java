@@ -15,7 +15,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Reports the events of {@code sync}. Most appear only with {@code --log}, because otherwise the progress display shows them. */
+/**
+ * Reports the events of {@code sync}. Most appear only with {@code --log}, because otherwise the progress display shows them.
+ *
+ * <p>A {@code Lane} is the progress of one source shard, and its {@code trouble()} is its current problem, or empty. The spool is the
+ * folder that buffers data which the target has not applied yet.
+ */
 final class SyncLog implements SyncListener, CutOverListener {
     private static final Logger LOG = LoggerFactory.getLogger(SyncLog.class);
 
@@ -56,13 +61,14 @@ final class SyncLog implements SyncListener, CutOverListener {
         info(shard + ": " + SyncText.phase(phase.name()));
     }
 
+    /** Called if the target already has keys, which the copy will replace. A count of 100,000 or more is only a lower bound. */
     @Override
-    public void replaces(long atLeast) {
+    public void replaces(long targetKeyCount) {
         printMessage(String.format(
                 Locale.ROOT,
                 "The target has %s%,d keys. Those that the source does not have will be removed.",
-                atLeast < 100_000 ? "" : "at least ",
-                atLeast));
+                targetKeyCount < 100_000 ? "" : "at least ",
+                targetKeyCount));
     }
 
     @Override
@@ -70,6 +76,7 @@ final class SyncLog implements SyncListener, CutOverListener {
         waitsForEmptySource = true;
     }
 
+    /** Called if the source is copied by reading its keys instead of by PSYNC. */
     @Override
     public void keyByKey(String how) {
         keyByKey = true;
@@ -77,7 +84,7 @@ final class SyncLog implements SyncListener, CutOverListener {
 
     @Override
     public void step(String line) {
-        // it would corrupt the progress display, and the cut-over command shows it anyway
+        // On a terminal, this cut-over step would corrupt the progress display. The cut-over command shows it anyway.
         if (logEnabled || !Output.isTerminal(1)) {
             printMessage(line);
         }

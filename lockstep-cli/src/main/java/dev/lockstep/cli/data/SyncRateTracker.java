@@ -36,7 +36,8 @@ final class SyncRateTracker {
     /** The progress of one shard at one moment. */
     private record Sample(Duration elapsed, SyncProgress.Lane progress) {
 
-        boolean precedes(SyncProgress.Lane next) {
+        /** Whether {@code next} is in the same phase and no counter has been reset, so that a rate can be computed. */
+        boolean isContinuedBy(SyncProgress.Lane next) {
             return progress.phase() == next.phase() && bytes(progress) <= bytes(next) && progress.keys() <= next.keys();
         }
     }
@@ -73,6 +74,8 @@ final class SyncRateTracker {
                 .min(Comparator.naturalOrder())
                 .orElse(SyncProgress.Phase.CONNECTING);
         boolean streaming = SyncFacts.isStreaming(phase);
+        // The remaining time is known if each shard either has an estimate, or has finished its full copy and so has a
+        // lag.
         boolean endIsKnown = phase == SyncProgress.Phase.FULL_COPY
                 && shards.stream().allMatch(shard -> shard.secondsLeft() != null || shard.lagBytes() != null);
         return new CopyState(
@@ -120,7 +123,7 @@ final class SyncRateTracker {
         if (!recent.isEmpty() && elapsed.compareTo(recent.getLast().elapsed()) < 0) {
             return recent.element(); // another thread has overtaken this one
         }
-        if (!recent.isEmpty() && !recent.getLast().precedes(progress)) {
+        if (!recent.isEmpty() && !recent.getLast().isContinuedBy(progress)) {
             recent.clear(); // another phase has begun, or the same phase has restarted
         }
         if (recent.isEmpty() || elapsed.minus(recent.getLast().elapsed()).compareTo(MIN_SAMPLE_INTERVAL) >= 0) {

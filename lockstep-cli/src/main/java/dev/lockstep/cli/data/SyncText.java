@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
 import org.jline.utils.AttributedString;
 import org.jspecify.annotations.Nullable;
 
-/** What {@code sync} shows while it runs: a table on a terminal, elsewhere one line. Colour only repeats what a word says. */
+/** Formats the progress of {@code sync}: as a table for a terminal, or as one line. No information is conveyed by colour alone. */
 final class SyncText {
     private static final long MILLIS_PER_SECOND = 1_000;
     private static final long SECONDS_PER_MINUTE = 60;
@@ -27,6 +27,7 @@ final class SyncText {
         lines.add(new AttributedString("from " + facts.from() + "  to " + facts.to() + member(facts) + "  for "
                 + formatSeconds(facts.elapsedMillis() / MILLIS_PER_SECOND)));
         lines.add(AttributedString.EMPTY);
+        // A title that starts with '>' aligns its column to the right.
         Table table = new Table("SHARD", "PHASE", ">SNAPSHOT", ">KEYS", ">RATE", ">LEFT", ">LAG", ">FOR", "PROBLEM");
         for (ShardFacts shard : facts.shards()) {
             table.row(
@@ -54,6 +55,8 @@ final class SyncText {
     }
 
     private static String text(ShardFacts shard) {
+        // During the full copy: the snapshot's progress, rate and remaining time. Afterwards: the lag and rate. While
+        // connecting: nothing.
         String details = isCopying(shard)
                 ? snapshot(shard) + ", " + String.format(Locale.ROOT, "%,d", shard.keys()) + " keys"
                         + (shard.keysPerSecond() == null

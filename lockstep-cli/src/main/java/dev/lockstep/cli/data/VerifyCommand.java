@@ -153,12 +153,17 @@ public final class VerifyCommand implements Callable<Integer> {
             Verify verify = common.validate(this::configureVerify);
             return StopSignal.run(ExitCode.INTERRUPTED, () -> run(verify, output));
         }
-        if (files.toString().matches("(?is)(redis|valkey)[a-z-]*:/.*")) { // not quoted, because it may have a password
+        // the message omits the text, which may contain a password
+        if (files.toString().matches("(?is)(redis|valkey)[a-z-]*:/.*")) {
             throw common.usageError("Expected a folder. Give URIs with --from and --to");
         }
         return StopSignal.run(ExitCode.INTERRUPTED, () -> verifyFolder(files, output));
     }
 
+    /**
+     * Checks the files. With {@code --deep}, also restores them and compares the result with the live deployment. With {@code --max-age},
+     * only the age check decides the exit code.
+     */
     private ExitCode verifyFolder(Path files, Output output) throws InterruptedException {
         LoadProgress progress = new LoadProgress(output, Duration.ofSeconds(1));
         Verify verify = deep ? common.validate(this::configureVerify) : null;
@@ -171,6 +176,7 @@ public final class VerifyCommand implements Callable<Integer> {
         FolderCheck folderCheck = readFolder(files, progress);
         FileCheck check = folderCheck.files();
         VerifyFacts compared = null;
+        // Restore only if the files are sound, or have nothing worse than gaps.
         if (load != null && verify != null && check.verdict().compareTo(FileCheck.Verdict.GAPS) <= 0) {
             load.listener(progress).run();
             compared = VerifyFacts.of(deployments, keys, member, compare(verify, output));
@@ -187,13 +193,16 @@ public final class VerifyCommand implements Callable<Integer> {
         return (age == null ? check.verdict() == FileCheck.Verdict.SOUND : age.ok()) ? ExitCode.OK : ExitCode.FINDINGS;
     }
 
-    /** For a monitor, a folder that is gone or cannot be read is a finding too. */
+    /**
+     * Reads and checks the folder. With {@code --max-age}, which is for monitoring, an unreadable folder is reported as damage instead of
+     * failing the command.
+     */
     private FolderCheck readFolder(Path files, LoadProgress progress) throws InterruptedException {
         if (maxAge == null) {
             return FolderCheck.of(files, progress);
         }
         try {
-            BackupState.of(files); // refuses the files of servers, which have no age
+            BackupState.of(files); // throws unless the folder is a backup, since only a backup has an age
             return FolderCheck.of(files, progress);
         } catch (SyncException e) {
             return new FolderCheck(

@@ -45,9 +45,12 @@ record CopyFacts(
     record CutOverFacts(boolean done, boolean sourcePauses, long tookMillis, long downMillis, List<String> steps) {}
 
     /**
-     * One fault as it happened.
+     * One injected fault.
      *
-     * @param phase of the copy at that time
+     * @param phase the phase of the copy at that time
+     * @param fromMillis when the fault began
+     * @param healedMillis when the fault was removed
+     * @param settledMillis when the deployment had recovered
      */
     record FaultFacts(
             String kind, String target, String phase, long fromMillis, long healedMillis, long settledMillis) {}
@@ -69,11 +72,13 @@ record CopyFacts(
                 result.kills().size(),
                 result.killsInFullCopy(),
                 result.figures().caughtUpMillis(),
+                // struck() lists the injected faults.
                 result.struck().stream().map(CopyFacts::fault).toList(),
                 result.findings().stream()
                         .map(check -> new JudgedFacts(
                                 check.judge(), check.label(), check.judged(), check.found(), check.evidence()))
                         .toList(),
+                // The distances are the simulated network latencies to the source and the target.
                 result.distances().source().toMillis(),
                 result.distances().target().toMillis(),
                 cutOver(result.cutOver()));

@@ -43,8 +43,9 @@ record DatabaseFacts(
      * One database fault. A time is -1 if the drill ended before it.
      *
      * @param alone whether no other fault postponed {@code dueMillis}
+     * @param backWithoutCacheMillis when a writer that uses no cache recovered, as a baseline
      * @param dueMillis when the writers of Lockstep's caches should have recovered on an idle machine
-     * @param backMillis when they recovered, by cache name
+     * @param backMillis when the writers recovered, by cache name
      */
     record OutageFacts(
             String kind,
@@ -160,7 +161,7 @@ record DatabaseFacts(
         return nanos < 0 ? -1 : nanos / 1_000;
     }
 
-    /** These keys are released, so they stay even if the titles in reports change. */
+    /** These keys are part of the published JSON format, so they must not follow changes to the titles in reports. */
     private static String jsonKey(Disagreement kind) {
         return switch (kind) {
             case OLD_READ -> "old reads";

@@ -36,7 +36,7 @@ record DrillFacts(
         List<FaultFacts> faults,
         List<ClientFacts> clients) {
 
-    /** One fault as it happened. */
+    /** One injected fault: when it began, when it was removed (healed), and when the deployment had recovered (settled). */
     record FaultFacts(String kind, String target, long fromMillis, long healedMillis, long settledMillis) {}
 
     /**
@@ -124,6 +124,7 @@ record DrillFacts(
                 figures.lost(),
                 figures.toldThere(),
                 figures.readsByReplica(),
+                // told() is the number of rollbacks that the client reported.
                 figures.told(),
                 times(figures.writes()),
                 times(figures.reads()),
@@ -142,7 +143,7 @@ record DrillFacts(
         return nanos / 1_000_000;
     }
 
-    /** These keys are released, so they stay even if the titles in reports change. */
+    /** These keys are part of the published JSON format, so they must not follow changes to the titles in reports. */
     private static String jsonKey(Anomaly anomaly) {
         return switch (anomaly) {
             case OWN_WRITE_NOT_READ -> "own write not read";

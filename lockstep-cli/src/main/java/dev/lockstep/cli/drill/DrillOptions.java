@@ -252,6 +252,7 @@ final class DrillOptions {
             throw new IllegalArgumentException("--workload database needs PostgreSQL, which this package leaves out;"
                     + " run it with the complete command: java -jar lockstep.jar drill --workload database");
         }
+        // FOLLOWED and USUAL are the default setups with and without --follow.
         return new DatabaseSetup(
                 databaseFaults == null
                         ? (follow ? DatabaseSetup.FOLLOWED : DatabaseSetup.USUAL).faults()
@@ -333,6 +334,7 @@ final class DrillOptions {
         rejectSyncOptions();
         DrillSettings.Topology kind = parseTopology();
         boolean fixedScenario = !isCampaign && seed == null && duration == null && faults == null;
+        // story() is the fixed default sequence of faults.
         DrillSettings settings =
                 fixedScenario ? DrillSettings.story(kind) : DrillSettings.random(kind, seed == null ? 1 : seed);
         if (demo) {
@@ -354,7 +356,7 @@ final class DrillOptions {
         if (faults != null) {
             Set<FaultKind> kinds = FaultKind.parse(faults, kind);
             if (faults.strip().equals("all")) {
-                kinds.add(FaultKind.PAUSE_APP); // the other workloads lack it
+                kinds.add(FaultKind.PAUSE_APP); // parse() omits this fault, since only the client drill supports it
             }
             settings = settings.withFaults(kinds);
         }

@@ -43,6 +43,7 @@ final class AcceptedFindings {
     private List<Finding> notAccepted(String name, List<Finding> findings) {
         List<Finding> notAccepted = new ArrayList<>();
         for (Finding finding : findings) {
+            // Acceptance.of() finds the --accept rule that covers this finding, if there is one.
             Acceptance.of(acceptances, name, finding, now)
                     .ifPresentOrElse(
                             each -> accepted.add(new Entry(name, finding, each.until())),
@@ -57,6 +58,7 @@ final class AcceptedFindings {
 
     /** A heading and one line for each accepted finding; empty if nothing was accepted. */
     List<AttributedString> lines() {
+        // seen() is the finding's description, and remark() makes the line harmless if it is pasted into a shell.
         Stream<String> entries = accepted.stream()
                 .map(each -> "  "
                         + ShellText.remark(each.name + ": " + each.finding.code() + " at " + each.finding.where()

@@ -9,7 +9,10 @@ import java.time.Duration;
 import java.time.Instant;
 import picocli.CommandLine.Option;
 
-/** The option {@code --backup-age}. With it {@code status}, {@code doctor} and {@code watch} examine a backup's folder. */
+/**
+ * The option {@code --backup-age} of {@code status}, {@code doctor} and {@code watch}: the maximum age of a backup's latest usable restore
+ * point (its "last sound moment"). Also examines a backup's folder against that limit.
+ */
 final class BackupAgeOption {
 
     @Option(
@@ -48,6 +51,7 @@ final class BackupAgeOption {
                 state.damage());
     }
 
+    /** Converts the state of the backup's upload. {@code reaches} is the time up to which the uploaded copy is complete. */
     private static BackupReport.Upload upload(BackupListing.Upload upload) {
         return new BackupReport.Upload(
                 upload.since(),

@@ -210,6 +210,7 @@ record DeploymentStatus(
 
     private static NodeStatus replica(Deployment deployment, Shard shard, Node node) {
         Node primary = shard.primary();
+        // A hidden replica cannot be queried, so only its lag, from the primary's INFO, is known.
         return HiddenReplica.of(deployment, shard, node)
                 .map(hidden -> new NodeStatus(
                         node.address().toString(),
@@ -234,6 +235,7 @@ record DeploymentStatus(
 
     /** Whether this process cannot reach a replica that its primary reports as in sync. Such a replica is not shown as down. */
     private static boolean isUnreachableButInSync(Shard shard, Node node) {
+        // isAsked() means that the node has been probed.
         return !node.reachable() && node.isAsked() && node.info() == null && shard.hasInStep(node);
     }
 

@@ -59,6 +59,8 @@ final class DoctorText {
                     .append(finding.severity().name(), style(finding.severity()))
                     .append("  " + finding.code() + "  " + ShellText.inert(finding.where()))
                     .toAttributedString());
+            // A finding has three texts: what was observed (seen), why it matters, and how to fix it (cure). Only the
+            // fix may contain commands.
             Stream.concat(
                             Stream.of(finding.seen(), finding.matters())
                                     .flatMap(String::lines)

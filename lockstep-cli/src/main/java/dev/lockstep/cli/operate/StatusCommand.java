@@ -122,6 +122,7 @@ public final class StatusCommand implements Callable<Integer> {
                     ? ExitCode.FINDINGS
                     : ExitCode.OK;
         }
+        // A no-primary finding without a shard means that a proxy answers, but the server behind it does not.
         boolean onlyProxyAnswers = snapshot.findings().stream()
                 .anyMatch(finding -> finding.code().equals("no-primary") && finding.shard() == null);
         return onlyProxyAnswers ? ExitCode.CANNOT_CONNECT : ExitCode.OK;

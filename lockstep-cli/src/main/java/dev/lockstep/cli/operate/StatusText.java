@@ -20,7 +20,10 @@ import java.util.Locale;
 import org.jline.utils.AttributedString;
 import org.jspecify.annotations.Nullable;
 
-/** What {@code status} shows, as lines for people. Colour only repeats what a word says. */
+/**
+ * Formats the output of {@code status} as text. No information is conveyed by colour alone. Text from servers goes through
+ * {@code ShellText.inert}, which makes it harmless if it is pasted into a shell.
+ */
 final class StatusText {
     /* The tables fit into 80 columns unless an address is long. To keep them narrow, problems are printed above them. */
 
@@ -63,6 +66,7 @@ final class StatusText {
     private static void appendShards(DeploymentStatus status, List<AttributedString> lines) {
         boolean cluster = status.isCluster();
         String title = cluster ? "SHARD" : status.shards().get(0).name();
+        // A title that starts with '>' aligns its column to the right.
         Table table = new Table(title, "ADDRESS", "STATE", ">LAG", ">ACKED", "LINK", "SERVER");
         status.shards().forEach(shard -> addNodeRows(shard, table));
         Iterator<AttributedString> rows = table.lines().iterator();
@@ -107,6 +111,7 @@ final class StatusText {
     }
 
     private static AttributedString state(String expectedRole, NodeStatus node) {
+        // A hidden replica is unreachable from here, with no sign that it is down.
         if (node.hidden()) {
             return new AttributedString("hidden");
         }

@@ -98,6 +98,8 @@ public final class SwitchoverCommand implements Callable<Integer> {
                                     + advice
                                     + ". If sentinels watch the server, give them (redis-sentinel://host:26379#name)");
         }
+        // unkeptPromises() maps each unsupported guarantee to its reason. Durable writes need replication offsets, as
+        // a switchover does.
         String noOffsetsReason = watcher.current().unkeptPromises().get(Promise.DURABLE_WRITES);
         if (noOffsetsReason != null) {
             throw refusal(noOffsetsReason + ", so nothing proves that a replica has every write. " + advice);

@@ -23,7 +23,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code lockstep watch}: follows deployments, copies and backups, and serves a page, metrics and alarms. */
+/**
+ * {@code lockstep watch}: monitors deployments, copies (running {@code sync} processes) and backups. It serves a web page and metrics, and
+ * sends alarms.
+ */
 @Command(
         name = "watch",
         description = {
@@ -108,8 +111,10 @@ public final class WatchCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
+        // true: log as a service does, with times and levels.
         Output output = common.output(true);
         if (alarms.isTest()) {
+            // The settings require an HTTP address, so the test passes a placeholder: port 0 and no token.
             WatchSettings settings =
                     common.validate(() -> alarms.addTo(new WatchSettings(Access.of("0", null), history)));
             return (Watch.testAlarm(settings, output::line) ? ExitCode.OK : ExitCode.FAILURE).code();
@@ -118,6 +123,7 @@ public final class WatchCommand implements Callable<Integer> {
         return StopSignal.run(ExitCode.OK, () -> {
             try (Watch watch = Watch.start(settings)) {
                 output.line("The page is at " + watch.uri());
+                // Blocks until Ctrl-C interrupts this thread.
                 new CountDownLatch(1).await();
                 return ExitCode.OK;
             }

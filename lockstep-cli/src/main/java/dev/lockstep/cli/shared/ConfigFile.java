@@ -46,19 +46,27 @@ final class ConfigFile {
     /** Tabs, and the no-break, ideographic and zero-width spaces that come with text from a web page or a chat. */
     private static final String BLANK = "[\\h\\u200B\\u2060\\uFEFF]";
 
-    /** What precedes a value on its line, and what follows it. The parser refuses tabs there. */
+    /** The indentation, key or dash before a value, and tabs at the end of a line. The YAML parser rejects tabs in these places. */
     private static final Pattern MARGIN = Pattern.compile("(?m)^[ \t]*+(?:[\\w-]++:|-)?[ \t]*+|\t++(?= *+(?:#|$))");
 
     private static final String QUOTED = "(?:(?:'[^']*+')++|\"(?:[^\"\\\\]++|\\\\(?s:.))*+\")";
+    /** Quoted text inside a list. Here and in the patterns below, an underscore stands for {@link #BLANK}. */
     private static final String QUOTED_ITEM = "(?<=_|[,\\[\n])" + QUOTED;
 
-    /** A key or a dash, and its value. A flow list or quoted text is delimited. Any other value includes the lines indented below it. */
+    /**
+     * Matches one entry. The groups are the {@code indent}, the {@code key} with its colon (or a list's dash), the {@code gap} after that,
+     * and the value. The value is either {@code delimited} (a list in brackets, or quoted text) or {@code plain} (any other text, with the
+     * lines indented below it).
+     */
     private static final Pattern LINE =
             compileWithBlanks("(?m)^(?<indent> *+)(?<key>_*+(?:['\"]?[\\w-]++['\"]?_*+:|-)(?=_|$))?(?<gap>_*+)"
                     + "(?:(?<delimited>(?:\\[(?:" + QUOTED_ITEM + "| #.*+|[^\\[\\]])*+]|" + QUOTED + ")?_*+)(?=#|$)"
                     + "|(?<plain>.++(?:(?:\\R_*+$)*+\\R\\k<indent> .*+)*+))");
 
-    /** In a delimited value: quoted text (group 1), or blanks beside the signs of a list and at the end. */
+    /**
+     * Within a delimited value, matches either quoted text (group 1), which must not change, or blanks next to a comma or bracket or at the
+     * end.
+     */
     private static final Pattern SEPARATOR =
             compileWithBlanks("(\\A" + QUOTED + "|" + QUOTED_ITEM + ")|(?<=[,\\[\n])_++|(?<!_)_++(?=[,\\]]|\\z)");
 
@@ -119,7 +127,9 @@ final class ConfigFile {
         return Pattern.compile(regex.replace("_", BLANK));
     }
 
-    /** Replaces the blanks that are syntax with spaces. Those of a value stay, since a Redis key may have them. */
+    /**
+     * Replaces unusual whitespace with spaces where it is YAML syntax. Whitespace inside a value is kept, since a Redis key may contain it.
+     */
     private static String normalizeSyntaxWhitespace(String yaml) {
         Matcher line = LINE.matcher(
                 MARGIN.matcher(yaml).replaceAll(margin -> margin.group().replace('\t', ' ')));

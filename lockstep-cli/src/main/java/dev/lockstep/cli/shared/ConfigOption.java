@@ -40,7 +40,7 @@ public final class ConfigOption {
     @SuppressWarnings("UnusedVariable") // the consumer acts on it
     private @Nullable Path file;
 
-    /** The message of picocli, with the file and the line in place of the option if the value came from there. */
+    /** Rewrites picocli's error message to name the file and line, if the invalid value came from the configuration file. */
     static String withFilePosition(ParameterException failure, String message) {
         OptionSpec config = failure.getCommandLine().getCommandSpec().findOption("--config");
         Entry entry = config != null && config.parameterConsumer() instanceof Expansion expansion
@@ -84,7 +84,9 @@ public final class ConfigOption {
         }
     }
 
-    /** The options and parameters that the rest of the command line gives. Its first word is the last of the list. */
+    /**
+     * The options and parameters on the rest of the command line. {@code reversed} is picocli's stack, whose last element is the next word.
+     */
     private static Set<ArgSpec> laterArguments(List<String> reversed, CommandSpec command) {
         Set<ArgSpec> onCommandLine = new HashSet<>();
         boolean isValue = false;
@@ -155,7 +157,9 @@ public final class ConfigOption {
         return seen;
     }
 
-    /** YAML joins the lines of a list that lacks its dashes. As one pattern they would match no key, and nobody would notice. */
+    /**
+     * Detects a list without dashes or brackets, which YAML reads as one value. As a key pattern, that value would silently match nothing.
+     */
     private static boolean looksLikeSeveralValues(String value, ArgSpec argument) {
         return !value.contains("://") // a URI may have commas and a name with blanks, and is checked anyway
                 && (value.chars().anyMatch(Character::isWhitespace)

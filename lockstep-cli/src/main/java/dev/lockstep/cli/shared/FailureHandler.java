@@ -32,7 +32,7 @@ public final class FailureHandler
                 IExecutionExceptionHandler,
                 IExitCodeExceptionMapper {
 
-    /** Picocli hands only exceptions to its handler. */
+    /** Runs the command, and also reports an {@code OutOfMemoryError}, since picocli passes only exceptions to its handler. */
     @Override
     public int execute(ParseResult parsed) {
         try {
@@ -137,7 +137,10 @@ public final class FailureHandler
         return retryable ? ExitCode.CANNOT_CONNECT.code() : getExitCode(failure);
     }
 
-    /** A user may paste a whole message into a shell, so this makes its sentences harmless there. */
+    /**
+     * If the message suggests shell commands, a user may paste all of it into a shell. So this escapes or comments out the prose, and
+     * leaves only the suggested lines as they are.
+     */
     public static String makeShellSafe(String message) {
         List<String> lines = message.lines().toList();
         if (lines.stream().noneMatch(FailureHandler::isForShell)) {
@@ -150,6 +153,7 @@ public final class FailureHandler
                         .collect(Collectors.joining());
     }
 
+    /** Whether the line is an indented suggestion that is already written for a shell. */
     private static boolean isForShell(String line) {
         return line.startsWith("  ") && (ShellText.isCommand(line.strip()) || ShellText.isDecision(line.strip()));
     }

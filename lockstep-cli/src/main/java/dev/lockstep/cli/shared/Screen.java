@@ -51,7 +51,7 @@ public interface Screen extends AutoCloseable {
 
     /** The bottom lines of a terminal, which are redrawn where they have changed. */
     final class InPlace implements Screen {
-        private static final int MARGIN = 4;
+        private static final int WRAP_INDENT = 4;
 
         private final Terminal terminal;
         private final Display display;
@@ -66,7 +66,7 @@ public interface Screen extends AutoCloseable {
         @Override
         public void show(List<AttributedString> lines) {
             Size size = terminal.getSize();
-            int columns = size.getColumns() > 2 * MARGIN ? size.getColumns() : 80;
+            int columns = size.getColumns() > 2 * WRAP_INDENT ? size.getColumns() : 80;
             int rows = size.getRows() > 1 ? size.getRows() : 24;
             display.resize(Size.of(columns, rows));
             List<AttributedString> painted = lines.stream()
@@ -82,13 +82,14 @@ public interface Screen extends AutoCloseable {
                 AttributedString rest = line;
                 while (rest.columnLength() > columns) {
                     AttributedString piece = rest.columnSubSequence(0, columns);
-                    int blank = piece.toString().lastIndexOf(' ');
-                    boolean breaks = !piece.toString().substring(0, blank + 1).isBlank();
-                    int end = breaks ? blank + 1 : piece.length();
+                    int lastSpaceIndex = piece.toString().lastIndexOf(' ');
+                    boolean canBreakAtSpace =
+                            !piece.toString().substring(0, lastSpaceIndex + 1).isBlank();
+                    int end = canBreakAtSpace ? lastSpaceIndex + 1 : piece.length();
                     fitted.add(rest.subSequence(0, end));
                     rest = AttributedString.join(
                             AttributedString.EMPTY,
-                            new AttributedString(" ".repeat(MARGIN)),
+                            new AttributedString(" ".repeat(WRAP_INDENT)),
                             rest.subSequence(end, rest.length()));
                 }
                 fitted.add(rest);

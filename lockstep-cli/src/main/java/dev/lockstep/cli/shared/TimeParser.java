@@ -182,6 +182,7 @@ public final class TimeParser {
             return ZoneOffset.UTC;
         }
         if (zone.matches("(UTC|GMT)?[+-][\\d:]+")) {
+            // Strip a UTC or GMT prefix, and pad a one-digit hour: +1:00 becomes +01:00.
             return ZoneOffset.of(zone.replaceFirst("^[A-Z]+", "").replaceFirst("^(.)(\\d:)", "$10$2"));
         }
         if (AMBIGUOUS.containsKey(zone)) {
@@ -189,6 +190,7 @@ public final class TimeParser {
                     + AMBIGUOUS.get(zone));
         }
         for (Map.Entry<String, String> region : ABBREVIATIONS.entrySet()) {
+            // The index is 0 for standard time and 1 for summer time, which is also the number of hours to add.
             int dstHours = List.of(region.getKey().split(" ", -1)).indexOf(zone);
             if (dstHours >= 0) {
                 return abbreviationOffset(localTime, zone, ZoneId.of(region.getValue()), dstHours);
@@ -202,7 +204,10 @@ public final class TimeParser {
                         + "; expected UTC, an offset such as +01:00, or a place such as Europe/Berlin"));
     }
 
-    /** People write CET in July too, and then mean either the offset or the place. */
+    /**
+     * The offset of an abbreviation. Rejects one that the region did not use at that time, such as CET in July, since the user may mean
+     * either the fixed offset or the region's local time.
+     */
     private ZoneOffset abbreviationOffset(LocalDateTime localTime, String abbreviation, ZoneId region, int dstHours) {
         ZoneRules rules = region.getRules();
         ZoneOffset named = ZoneOffset.ofTotalSeconds(

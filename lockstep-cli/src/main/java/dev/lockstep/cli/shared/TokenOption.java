@@ -25,7 +25,7 @@ public final class TokenOption {
      * @throws IllegalArgumentException if the address or the token is invalid
      */
     public Access httpAccess(String listen) {
-        // A shell's <(command) can be read only once.
+        // Any other file, such as the pipe of a shell's process substitution, can be read only once.
         return file != null && Files.isRegularFile(file)
                 ? Access.withChangingToken(listen, secret(file)::read)
                 : Access.of(listen, read());

@@ -14,6 +14,7 @@ record ApplicationLatencyRecorder(CommandLatencyRecorder recorder) implements Co
             ProtocolKeyword type,
             long firstResponseNanos,
             long completionNanos) {
+        // These two types mark the client's internal commands, such as its INFO and PING.
         if (!(type instanceof OwnQuestion || type instanceof InfoBeforeSubscribing)) {
             recorder.recordCommandLatency(local, remote, type, firstResponseNanos, completionNanos);
         }

@@ -39,7 +39,7 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
     /** Null once {@link #setTimeout} has replaced it. */
     private volatile @Nullable Supplier<Duration> timeoutSource;
 
-    /** Tells Lettuce that the last MULTI has failed; null if there is nothing to tell. */
+    /** Notifies Lettuce that the last MULTI has failed, before the next command; null if no notification is pending. */
     private volatile @Nullable Runnable failedMulti;
 
     /**
@@ -110,7 +110,7 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
         }
     }
 
-    /** See {@link Dispatcher#overdue}. */
+    /** The exception for a command that is still incomplete well after its timeout; null to use Lettuce's own. */
     @Nullable
     RuntimeException overdue(RedisCommand<?, ?, ?> command) {
         return dispatcher.overdue(command);
@@ -121,7 +121,10 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
         return super.isOpen() && dispatcher.isOpen();
     }
 
-    /** Lettuce's constructor would build this API under a global lock, for each pipeline and session of Spring, which do not use it. */
+    /**
+     * Returns null, so that {@link #sync()} can create the API lazily. Lettuce's constructor would create it under a global lock, even for
+     * Spring's pipelines and sessions, which never use it.
+     */
     @Override
     protected @Nullable RedisCommands<K, V> newRedisSyncCommandsImpl() {
         return null;
@@ -157,8 +160,9 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
     }
 
     /**
-     * Lettuce forgets a transaction on the thread that fails its MULTI, and a caller that is just adding a command then gets a
-     * NullPointerException. So Lettuce sees a stand-in for the MULTI, which fails on the caller's thread, before its next command.
+     * Works around a race in Lettuce. When a MULTI fails, Lettuce clears its transaction state on the failing thread, so a caller that is
+     * adding a command at that moment gets a NullPointerException. Lettuce is therefore given a stand-in for the MULTI, which is failed on
+     * the caller's thread before its next command.
      */
     @Override
     protected <T> RedisCommand<K, V, T> preProcessCommand(RedisCommand<K, V, T> command) {

@@ -72,7 +72,7 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
         return super.closeAsync().copy().completeOnTimeout(null, 2, TimeUnit.SECONDS);
     }
 
-    /** Traces the connection's commands. The supplied spans name the node that the connection follows at that moment. */
+    /** Enables tracing. The supplier is called for each command, so that its span names the current node. */
     void trace(Supplier<@Nullable Spans> spans) {
         this.spans = spans;
     }
@@ -85,7 +85,10 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
         return ping;
     }
 
-    /** Asks for a section of INFO, as {@link #ping} does. Only before the first subscription, and from the hook of a reconnect. */
+    /**
+     * Requests a section of INFO, without tracing or metrics. May be called only before the first subscription, or from the
+     * {@link #onReconnect} hook.
+     */
     public CompletableFuture<String> info(String section) {
         AsyncCommand<K, V, String> info = new AsyncCommand<>(new Command<>(
                 new InfoBeforeSubscribing(), new StatusOutput<>(codec), new CommandArgs<>(codec).add(section)));

@@ -28,12 +28,12 @@ public final class NodeClient implements AutoCloseable {
         client.setOptions(options);
     }
 
-    /** See {@link LentClient#allowSlowHandshakes}. */
+    /** Lets the handshake with a slow server take up to four times the connect timeout, unless the user has set that timeout. */
     public void allowSlowHandshakes(Deployment deployment) {
         client.allowSlowHandshakes(deployment);
     }
 
-    /** Sets the options of all later connections. They must suit the constructor too. */
+    /** Sets the options of all later connections. They must not enable reconnecting or buffering. */
     public void setOptions(ClientOptions options) {
         client.setOptions(options);
     }
@@ -57,7 +57,10 @@ public final class NodeClient implements AutoCloseable {
         closeAsync().join();
     }
 
-    /** Makes no spans, since {@link Spans} does that. */
+    /**
+     * A Lettuce client that creates {@link NodeConnection}s. Its superclass is a {@code RedisClient} on borrowed resources, with tracing
+     * disabled: Lockstep traces whole calls instead of single writes.
+     */
     private static final class Client extends LentClient {
 
         Client(ClientResources resources) {

@@ -148,7 +148,8 @@ final class NodeWriter implements RedisChannelWriter {
         for (int i = 0; i < commands.size(); i++) {
             commands.get(i).encode(message);
         }
-        // At once, as Lettuce does. An AUTH must not get ahead of commands that still wait for the socket.
+        // Register the commands for their replies now, as Lettuce does, so that a later AUTH cannot be registered
+        // before them.
         handler.getStack().addAll(commands);
         return encoder.write(message);
     }

@@ -18,7 +18,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import reactor.core.publisher.Mono;
 
-/** Opens Pub/Sub connections, which reconnect by themselves. Thread-safe. */
+/**
+ * Opens Pub/Sub connections that reconnect automatically. Each is a {@link FollowingPubSub}: a Lettuce connection that also restores its
+ * shard channel subscriptions when it reconnects to a slot's new primary. Thread-safe.
+ */
 public final class PubSubClient implements AutoCloseable {
 
     /** Lettuce's default delay grows to 30 s, during which messages would be lost although the servers are back. */
@@ -34,7 +37,7 @@ public final class PubSubClient implements AutoCloseable {
         client.setOptions(options);
     }
 
-    /** See {@link LentClient#allowSlowHandshakes}. */
+    /** Lets the handshake with a slow server take up to four times the connect timeout, unless the user has set that timeout. */
     public void allowSlowHandshakes(Deployment deployment) {
         client.allowSlowHandshakes(deployment);
     }
@@ -44,24 +47,27 @@ public final class PubSubClient implements AutoCloseable {
         client.setOptions(options);
     }
 
-    /** Makes each attempt to connect to a URI wait for a future, which must not fail. */
-    public void dialAfter(Function<RedisURI, CompletableFuture<?>> gate) {
-        client.gate = gate;
+    /**
+     * Delays each connect and reconnect until the function's future for that URI completes. This lets the caller suspend reconnects while a
+     * shard has no primary. The future must not fail.
+     */
+    public void dialAfter(Function<RedisURI, CompletableFuture<?>> readyToConnect) {
+        client.readyToConnect = readyToConnect;
     }
 
     /** Connects, and blocks until that has succeeded or failed. Lettuce reads the URI again at each reconnect. */
     public <K, V> FollowingPubSub<K, V> connect(RedisCodec<K, V> codec, RedisURI uri) {
-        return traced((FollowingPubSub<K, V>) client.connectPubSub(codec, uri), uri);
+        return withTracing((FollowingPubSub<K, V>) client.connectPubSub(codec, uri), uri);
     }
 
     /** As {@link #connect}, without waiting. */
     public <K, V> CompletableFuture<FollowingPubSub<K, V>> connectAsync(RedisCodec<K, V> codec, RedisURI uri) {
         return client.connectPubSubAsync(codec, uri)
                 .toCompletableFuture()
-                .thenApply(connection -> traced((FollowingPubSub<K, V>) connection, uri));
+                .thenApply(connection -> withTracing((FollowingPubSub<K, V>) connection, uri));
     }
 
-    private <K, V> FollowingPubSub<K, V> traced(FollowingPubSub<K, V> connection, RedisURI uri) {
+    private <K, V> FollowingPubSub<K, V> withTracing(FollowingPubSub<K, V> connection, RedisURI uri) {
         connection.trace(() -> Spans.of(resources, InetSocketAddress.createUnresolved(uri.getHost(), uri.getPort())));
         return connection;
     }
@@ -71,19 +77,20 @@ public final class PubSubClient implements AutoCloseable {
         client.shutdown(0, 1, TimeUnit.SECONDS);
     }
 
+    /** The underlying Lettuce client. Its superclass is a {@code RedisClient} that borrows the caller's {@link ClientResources}. */
     private static final class Client extends LentClient {
 
-        private volatile Function<RedisURI, CompletableFuture<?>> gate = uri -> CompletableFuture.completedFuture(null);
+        private volatile Function<RedisURI, CompletableFuture<?>> readyToConnect =
+                uri -> CompletableFuture.completedFuture(null);
 
         Client(ClientResources resources) {
             super(resources, ApplicationLatencyRecorder::new, RECONNECT_DELAY);
         }
 
         @Override
-        @SuppressWarnings(
-                "deprecation") // every supported release calls it, and has no other place where a reconnect can wait
+        @SuppressWarnings("deprecation") // the only hook in all supported Lettuce releases that can delay a reconnect
         protected Mono<SocketAddress> getSocketAddress(RedisURI uri) {
-            return Mono.defer(() -> Mono.fromFuture(gate.apply(uri))).then(super.getSocketAddress(uri));
+            return Mono.defer(() -> Mono.fromFuture(readyToConnect.apply(uri))).then(super.getSocketAddress(uri));
         }
 
         @Override

@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Recording extends CommandOutput<byte[], byte[], Void> {
 
+    /** One call that Lettuce's decoder has made on this output, which can be repeated on another output. */
     private sealed interface Event {
         void play(CommandOutput<?, ?, ?> target);
     }
@@ -76,7 +77,9 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
     }
 
     private final List<Event> events = new ArrayList<>();
+    /** Whether the reply has a value that a missing key could not have produced. */
     private boolean hasContent;
+
     private boolean hasNil;
 
     @SuppressWarnings("NullAway") // Lettuce's outputs start with a null result
@@ -91,7 +94,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         }
     }
 
-    /** The same, but passes each exception of {@code target} to {@code failed}, and continues. */
+    /** Replays the recording, but passes each exception that {@code target} throws to {@code onFailure}, and continues. */
     void replay(CommandOutput<?, ?, ?> target, Consumer<Throwable> onFailure) {
         for (Event event : events) {
             try {
@@ -124,12 +127,18 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         return events.isEmpty() ? getError() : errorAt(0);
     }
 
-    /** An element of an array, with its {@link #replyError}. */
+    /**
+     * A summary of one element of an array reply.
+     *
+     * @param error the element's error message; null if the element is not an error
+     * @param nilOrZero whether the element is nil or the integer 0
+     */
     public record Element(@Nullable String error, boolean nilOrZero) {}
 
     /** The elements of an array, such as the reply to EXEC. */
     public List<Element> elements() {
         List<Element> elements = new ArrayList<>();
+        // Event 0 is the array's header.
         int start = 1;
         for (int i = start; i < events.size(); i++) {
             if (events.get(i) instanceof End end && end.depth() == 1) {
@@ -147,19 +156,19 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         return events.get(index) instanceof Failure failure ? failure.message() : null;
     }
 
-    /** A copy of this recording with its first string replaced. */
+    /** Returns a copy for replay, with the first bulk string replaced by {@code text}. Used to rewrite the cursor of a SCAN reply. */
     public Recording withFirst(String text) {
         Recording changed = new Recording();
-        boolean done = false;
+        boolean replaced = false;
         for (Event event : events) {
-            boolean first = !done && event instanceof BulkString;
-            done |= first;
+            boolean first = !replaced && event instanceof BulkString;
+            replaced |= first;
             changed.events.add(first ? new BulkString(text.getBytes(StandardCharsets.US_ASCII)) : event);
         }
         return changed;
     }
 
-    /** Appends the content of another recording. */
+    /** Copies another recording into this one, which is expected to be empty. */
     public void take(Recording other) {
         events.addAll(other.events);
         hasContent = other.hasContent;
@@ -191,7 +200,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         return numbers;
     }
 
-    /** Whether nothing in the reply shows that the key exists: it has only nils, zeros, empty strings, empty lists, or an error. */
+    /** Whether a missing key could have produced this reply: it is an error, or has only nils, zeros, empty strings and empty lists. */
     public boolean isBare() {
         return !hasContent || hasError();
     }
@@ -207,7 +216,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
                         .equals(text);
     }
 
-    /** Whether the reply has a nil in the place of a string. */
+    /** Whether the reply contains a nil, as that of MGET does for a missing key. */
     public boolean hasGap() {
         return hasNil;
     }

@@ -28,6 +28,8 @@ final class SyncCommand<K, V, T> extends AsyncCommand<K, V, T> implements Waited
         if (super.await(timeout, unit) || super.await(GRACE_MILLIS, TimeUnit.MILLISECONDS)) {
             return true;
         }
+        // A write fails with an exception that says that its outcome is unknown. For a read (null), Lettuce reports
+        // the timeout.
         RuntimeException overdue = facade.overdue(this);
         if (overdue != null) {
             completeExceptionally(overdue);
@@ -35,6 +37,7 @@ final class SyncCommand<K, V, T> extends AsyncCommand<K, V, T> implements Waited
         return overdue != null;
     }
 
+    /** True, since the caller waits for this command alone, and not for a batch. */
     @Override
     public boolean isAlone() {
         return true;

@@ -27,8 +27,8 @@ public final class WatchedCommand<K, V, T> extends CommandWrapper<K, V, T> {
     }
 
     /**
-     * Also runs the hook, since a caller cancels the inner command directly. The client's timeout check polls this method, and so notices
-     * that.
+     * Also runs the hook if the command is done. A caller cancels the inner command directly, which bypasses this wrapper. The client's
+     * timeout check polls this method, so the hook still runs after a cancellation.
      */
     @Override
     public boolean isDone() {

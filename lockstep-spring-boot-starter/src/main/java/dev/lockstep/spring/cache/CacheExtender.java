@@ -24,7 +24,10 @@ final class CacheExtender {
     final CacheManagerAccessor accessor;
     final LockstepCache.Context context;
 
-    /** Spring Boot's manager has all its caches extended, and takes names literally. */
+    /**
+     * Whether this is Spring Boot's manager. All its caches are extended, and a suffix such as {@code #30m} counts as part of a name. With
+     * other managers, name matching ignores such a suffix.
+     */
     final boolean isAutoConfigured;
 
     /** Whether the manager overrides {@code getCache}, for example to append a tenant. */
@@ -44,6 +47,7 @@ final class CacheExtender {
                 != AbstractCacheManager.class;
     }
 
+    /** Whether the cache of this name should be extended. */
     boolean covers(String name) {
         return isAutoConfigured
                 || features.properties.caching().allManagers()
@@ -81,7 +85,7 @@ final class CacheExtender {
                 : CacheNames.property(CacheFeatures.NEAR_PREFIX, nearPattern);
     }
 
-    /** Returns the pattern that covers a cache, or null. Warns of a pattern that was probably meant to. */
+    /** Returns the pattern that covers a cache, or null. In that case, warns of any pattern that was probably meant to cover it. */
     private @Nullable String matchOrWarn(String group, CacheNames names, String name) {
         String match = names.match(name, !isAutoConfigured);
         if (match == null) {
@@ -98,6 +102,7 @@ final class CacheExtender {
         return match;
     }
 
+    /** The corrected pattern, if this one appears to be a failed attempt to match the name; else null. */
     private @Nullable String intendedPattern(String pattern, String name) {
         // Spring Boot binds a name from the environment in lower case, and drops punctuation outside of brackets.
         if (pattern.equals(name.replaceAll("[^\\w-]", ""))
@@ -199,6 +204,8 @@ final class CacheExtender {
     private CacheDefinition define(RedisCache cache, @Nullable String nearPattern, boolean isTransactionAware) {
         LockstepCache.Context cacheContext = contextOf(cache);
         boolean isCustom = WriterParts.isCustom(cacheContext.writer());
+        // A database cache bypasses a custom writer. It gets a standard writer, and a probe that shows how the custom
+        // one changes keys.
         return new CacheDefinition(
                 cache.getName(),
                 cache.getCacheConfiguration(),

@@ -39,10 +39,12 @@ final class CacheFeatures implements AutoCloseable {
 
     final LockstepCacheProperties properties;
     final CacheNames nearNames;
+    /** The names and patterns of database caches, which are kept consistent with a database. */
     final CacheNames databaseNames;
+
     private final @Nullable DatabaseCacheFactory databaseCaches;
 
-    /** Null if calls fail in an outage. */
+    /** How long a read waits for Redis before it counts as a miss; null if calls fail in an outage instead. */
     private final @Nullable Duration readTimeout;
 
     private final Map<LockstepConnectionFactory, FactoryState> stateByFactory = new ConcurrentHashMap<>();
@@ -143,7 +145,7 @@ final class CacheFeatures implements AutoCloseable {
         return caveats.get(property);
     }
 
-    /** By property. */
+    /** For each property that has no effect on some cache, the reason. */
     Map<String, String> limitations() {
         return limitations;
     }

@@ -74,10 +74,12 @@ final class CacheManagerPostProcessor
     /** Spring would add this post-processor only after it has made other post-processors, and these may need the caches. */
     @Override
     public void postProcessBeanFactory(ConfigurableListableBeanFactory factory) {
-        // Another object: Spring would count this one twice, and warn of each bean that a processor has missed it.
+        // Register a separate object. Spring would count this one twice, and then warn that each bean missed a
+        // post-processor.
         factory.addBeanPostProcessor(new BeanPostProcessor() {
             @Override
             public Object postProcessBeforeInitialization(Object bean, String name) {
+                // Once the configuration is frozen, Spring has registered the outer processor itself.
                 if (factory.isConfigurationFrozen()) {
                     return bean;
                 }
@@ -161,7 +163,7 @@ final class CacheManagerPostProcessor
                 : null;
     }
 
-    /** The manager or the resolver of annotations that name neither; null if there is none. */
+    /** The CacheManager or CacheResolver for annotations that specify neither; null if there is none. */
     private @Nullable Object defaultManager() {
         CacheAspectSupport aspect =
                 beans.getBeanProvider(CacheAspectSupport.class).getIfUnique();
@@ -174,7 +176,10 @@ final class CacheManagerPostProcessor
                 : resolver;
     }
 
-    /** All extended managers, in the same order in every process. The first call creates the lazy ones. */
+    /**
+     * The extenders of all managers: Spring Boot's first, then the default manager's, then by name, so that all processes agree. The first
+     * call creates lazy managers.
+     */
     List<CacheExtender> extenders() {
         List<CacheExtender> all = sortedExtenders;
         if (all == null) {

@@ -11,7 +11,10 @@ import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.core.env.Environment;
 import org.springframework.util.function.SingletonSupplier;
 
-/** Describes near caches and ignored cache properties, and fails the start if a database cache would not be used. */
+/**
+ * Describes near (in-process) caches and ignored cache properties for the configuration report. Fails startup if a database cache (one kept
+ * consistent with a database) is configured but would not be used.
+ */
 final class CacheReport implements EffectiveSettings, SmartInitializingSingleton {
 
     private final CacheManagerPostProcessor managers;
@@ -27,7 +30,8 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
         Map<String, String> ineffective = ineffectiveAtStart.obtain();
         for (String pattern : managers.features().databaseNames.patterns()) {
             String property = CacheNames.property(CacheFeatures.DATABASE_PREFIX, pattern);
-            // With Spring Boot's manager this is not fatal, for compatibility with earlier releases.
+            // Fail only if Lockstep handles some cache manager (no inactive reason). With the auto-configured manager
+            // this is not fatal, for compatibility with earlier releases.
             if (ineffective.containsKey(property)
                     && managers.inactiveReason() == null
                     && !managers.isAutoConfigured()) {
@@ -63,7 +67,7 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
 
     private boolean isNearCacheUsed(String nearPattern) {
         CacheFeatures features = managers.features();
-        return features.databaseNames.matchPattern(nearPattern, true) != null // which has its own description
+        return features.databaseNames.matchPattern(nearPattern, true) != null // a database cache reports its own use
                 || features.nearCaches(nearPattern)
                         .anyMatch(values -> values.stats().misses() > 0)
                 || AnnotatedNames.cacheableNames(managers.operations()).stream()
@@ -73,6 +77,7 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
     private void addCaveats(String group, CacheNames names, Map<String, Set<String>> caveats) {
         for (String pattern : names.patterns()) {
             String caveat = managers.features().caveat(CacheNames.property(group, pattern));
+            // An annotation names this cache exactly, but its manager overrides getCache and may change the name.
             if (caveat == null
                     && !CacheNames.hasWildcard(pattern)
                     && managers.inactiveReason() == null

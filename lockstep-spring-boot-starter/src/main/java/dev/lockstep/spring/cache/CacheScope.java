@@ -27,7 +27,10 @@ record CacheScope(LockstepCache cache, String pattern, boolean hasPrefix) {
         return pattern.substring(0, Math.max(0, pattern.indexOf('*')));
     }
 
-    /** Whether the caller clears several prefixes, for example as the tenant {@code *}. A star within a word of the name means itself. */
+    /**
+     * Whether the prefix itself has a wildcard, as when the caller clears with the tenant {@code *}. Returns false if the cache's name has
+     * a star inside a segment, such as {@code a*b}, since that star is literal.
+     */
     boolean hasWildcardPrefix() {
         return PinnedKeyCache.hasWildcardPrefix(pattern)
                 && Stream.of(cache.getName().split(":", -1)).noneMatch(word -> word.length() > 1 && word.contains("*"));

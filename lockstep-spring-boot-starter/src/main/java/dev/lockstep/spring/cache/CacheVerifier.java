@@ -20,7 +20,9 @@ import org.springframework.data.redis.cache.RedisCache;
 
 /**
  * Finds cache properties that have no effect. It resolves each cache that an annotation names, and checks that it was <em>extended</em>:
- * replaced by the configured near cache or database cache.
+ * replaced by the configured near (in-process) cache or database cache (one kept consistent with a database).
+ *
+ * <p>A <em>limitation</em> records that a property has no effect on some cache; a <em>caveat</em>, that it may do less than expected.
  */
 record CacheVerifier(CacheManagerPostProcessor managers, Environment environment) {
 
@@ -58,12 +60,15 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
                 continue;
             }
             Set<CacheReference> references = referencesMatching(names, pattern);
+            // No annotation names this cache, so test it with a trial instance.
             if (references.isEmpty()
                     && isDatabase
                     && !CacheNames.hasWildcard(pattern)
                     && !managers.isAutoConfigured()) {
                 managers.extenderOf(pattern).checkExtensible(pattern);
             }
+            // The property is ineffective if no reference was extended, or if one still gets a plain Redis cache,
+            // whose evictions would not reach the database cache.
             boolean anyExtended = false;
             boolean losesEvictions = false;
             for (CacheReference reference : references) {
@@ -90,7 +95,7 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
             Cache cache = reference.manager().getCache(reference.name());
             return cache == null ? List.of() : Delegates.find(cache, Cache.class, Cache.class);
         } catch (RuntimeException e) {
-            return List.of(); // it may need a tenant; CacheExtender reports what it finds later
+            return List.of(); // the manager may need a tenant; checked on first use
         }
     }
 

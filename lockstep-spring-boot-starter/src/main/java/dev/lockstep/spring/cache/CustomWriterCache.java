@@ -10,8 +10,11 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.data.redis.cache.RedisCache;
 
 /**
- * A {@link LockstepCache} over an application's own writer, which makes all changes and decodes all values. Near caches and outages are
- * tracked by Redis key, so a call for which the writer uses another key goes to Spring's cache.
+ * A {@link LockstepCache} for an application's custom RedisCacheWriter, which performs all writes and decodes all values.
+ *
+ * <p>The superclass tracks near (in-process) cache entries and outages by Redis key. A {@link WriterProbe} runs the writer against a stub
+ * connection to see which key it uses. If the writer changes the key, or needs further commands, the call is <em>untracked</em> and goes to
+ * Spring's original cache.
  */
 final class CustomWriterCache extends LockstepCache {
 
@@ -19,6 +22,7 @@ final class CustomWriterCache extends LockstepCache {
     private final WriterProbe probe;
     private final OutageTracker outages;
     private final Runnable onBypass;
+    /** Whether a database cache (lockstep-readthrough) has the same name, and may store entries in its own format at these keys. */
     private final boolean hasDatabaseCache;
 
     /** Whether the writer needs the server for a hit, for example to extend the expiry. */
@@ -58,7 +62,7 @@ final class CustomWriterCache extends LockstepCache {
         return super.decode(redisKey, decoded);
     }
 
-    /** Many writers leave their asynchronous methods unimplemented. */
+    /** Always uses the blocking methods, since many custom writers do not implement the asynchronous ones. */
     @Override
     boolean mayBlock() {
         return true;
@@ -66,8 +70,9 @@ final class CustomWriterCache extends LockstepCache {
 
     @Override
     boolean removeOnce(byte[] redisKey) {
+        // This cache evicts redisKey through the writer, and ignores the key that it is given.
         new PinnedKeyCache(this, redisKey).evict("");
-        return false; // the writer does not say
+        return false; // the writer does not report whether the key existed
     }
 
     @Override

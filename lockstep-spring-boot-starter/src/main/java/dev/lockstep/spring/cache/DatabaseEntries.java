@@ -10,8 +10,8 @@ import java.util.regex.Pattern;
 final class DatabaseEntries {
 
     /**
-     * Matches a loader's placeholder (a claim), {@code C<epochId>:<id>}, or the start of a value, {@code V<epochId>:<generation>:}. The IDs
-     * are random; soon-equal caches use the epoch ID {@code soon}.
+     * Matches a loader's placeholder (a claim), {@code C<epochId>:<id>}, or the start of a value, {@code V<epochId>:<generation>:}. All
+     * three fields are random IDs, except that eventually consistent caches use the constant epoch ID {@code soon}.
      */
     private static final Pattern HEADER =
             Pattern.compile("C(soon|[0-9a-z]{20,}):[0-9a-z]{20,}$|V(soon|[0-9a-z]{20,}):[0-9a-zLRF]{20,}:[=@-]");
@@ -28,7 +28,10 @@ final class DatabaseEntries {
                         .lookingAt();
     }
 
-    /** A soon-equal cache sets this marker beside some keys. It may also be an application's value. */
+    /**
+     * Whether this may be the marker {@code T}, which a database cache stores at auxiliary (guard) keys. An application's value could look
+     * the same.
+     */
     static boolean mayBeGuardValue(byte[] stored) {
         return stored.length == 1 && stored[0] == 'T';
     }

@@ -25,12 +25,13 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
 
     private final CacheManagerAccessor parts;
     private final CacheExtender extender;
+    /** The caches that have already been through extension. */
     private final Map<String, Cache> resolved = new ConcurrentHashMap<>();
 
-    /** The manager's overrides may look caches up. Guarded by this. */
+    /** The names being resolved, to stop recursion when the manager's overrides look up caches. Guarded by this. */
     private final Set<String> resolving = new HashSet<>();
 
-    /** Created at a thread's last miss, since the manager's overrides may block, and must not run with this map locked. */
+    /** The cache created at this thread's last miss. It is created before the map is locked, since the manager's overrides may block. */
     @SuppressWarnings("ThreadLocalUsage") // one for each manager
     private final ThreadLocal<@Nullable PreparedCache> missing = new ThreadLocal<>();
 
@@ -59,7 +60,8 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
     public @Nullable Cache get(Object name) {
         Cache stored = super.get(name);
         if (stored == null && !Thread.holdsLock(this)) {
-            // Spring now creates the cache. It looks again with this map locked, and prefers what it finds then.
+            // After a miss, Spring locks this map and calls get() again. Create the cache now; that second call
+            // extends and returns it.
             prepare((String) name);
             return null;
         }
@@ -68,6 +70,7 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
 
     private void prepare(String name) {
         PreparedCache outer = missing.get();
+        // This is a nested lookup during the creation of another cache.
         if (outer != null && outer.cache() == null) {
             return;
         }
@@ -76,7 +79,7 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
         try {
             cache = parts.missingCache(name);
         } catch (RuntimeException e) {
-            // Spring meets the same failure, unless it only looks the cache up.
+            // Ignored: if Spring goes on to create the cache, it gets the same exception.
         } finally {
             missing.set(cache == null ? null : new PreparedCache(name, cache));
         }
@@ -112,7 +115,10 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
         return decorated;
     }
 
-    /** The manager has decorated its initial caches already. The application's own decorator is applied again. */
+    /**
+     * Extends a cache that the manager has already decorated. A custom decorator cannot be unwrapped, so the cache is then recreated and
+     * decorated again.
+     */
     private Cache extendStored(String name, Cache stored) {
         if (targetOf(stored) instanceof RedisCache || !extender.covers(stored.getName())) {
             return extendTarget(stored);
@@ -127,7 +133,8 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
     private Cache extendAndDecorate(Cache cache) {
         boolean isTransactionAware = parts.manager().isTransactionAware();
         Cache extended = cache instanceof RedisCache redis ? extender.extend(redis, isTransactionAware) : cache;
-        // A database cache must get its evictions before the commit.
+        // A RedisCacheAdapter wraps a cache that is kept consistent with a database. It needs its evictions before the
+        // commit, so it must not be made transaction-aware.
         parts.manager().setTransactionAware(isTransactionAware && !(extended instanceof RedisCacheAdapter));
         try {
             return extendTarget(parts.decorate(extended)); // a decorator may have built another RedisCache

@@ -67,11 +67,15 @@ final class LoadClaims {
             return existingValue;
         }
 
-        /** If Redis does not answer, the caller loads without a claim. */
+        /**
+         * Tries to take the lock, and retries with backoff until it succeeds or the value appears. If Redis fails, the caller loads without
+         * the lock.
+         */
         private void attempt(long backoffMillis) {
             CompletionStage<String> claimed =
                     redis.set(claimKey, holderId, SetArgs.Builder.nx().px(CLAIM_TTL_MILLIS));
-            // The read must run after the claim, or it could miss the value of the previous holder.
+            // The GET must run after the SET, or it could miss the previous holder's value. A single server keeps that
+            // order, so the first attempt pipelines both.
             CompletionStage<byte[]> pipelined =
                     backoffMillis == INITIAL_BACKOFF_MILLIS && isSingleServer() ? redis.get(key) : null;
             claimed.whenComplete((setReply, failure) -> {
@@ -131,6 +135,7 @@ final class LoadClaims {
 
     /** Whether commands on different keys run in order. An endpoint that lacks some of Lockstep's guarantees may be a proxy over shards. */
     private boolean isSingleServer() {
+        // Version 0 means that the topology is not known yet.
         return lockstep.topology().version() != 0
                 && !lockstep.isCluster()
                 && lockstep.topology().unkeptPromises().isEmpty();

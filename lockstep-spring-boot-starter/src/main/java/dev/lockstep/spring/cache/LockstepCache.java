@@ -93,7 +93,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
                 && !(DatabaseEntries.mayBeGuardValue(stored) && hasDatabaseCache);
     }
 
-    /** An entry of a database cache is a miss. */
+    /** Treats an entry in the format of a database cache (lockstep-readthrough) as a miss. */
     @Override
     protected @Nullable Object deserializeCacheValue(byte[] value) {
         return isOwnFormat(value) ? super.deserializeCacheValue(value) : null;
@@ -297,10 +297,10 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
                                 return value;
                             });
                 })
-                .whenComplete((value, failure) -> ticket.complete(null)); // unless it has shared a value
+                .whenComplete((value, failure) -> ticket.complete(null)); // no effect if already completed
     }
 
-    /** A load without the caller's context will not be cached, so no other caller should wait for it. */
+    /** Gets the right to load, or another caller's value. A load without the caller's key prefix is neither cached nor shared. */
     private CompletableFuture<SharedLoads.LoadTicket> acquireTicket(Object key, byte[] redisKey) {
         return stillMapsTo(key, redisKey)
                 ? context.loads().acquire(redisKey, this::isOwnFormat, outages.isUnavailable(redisKey), null)
@@ -354,8 +354,8 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     }
 
     /**
-     * Returns whether storing a loaded value is skipped because of an outage. It must not wait for a failover, after which it could restore
-     * what other processes have evicted meanwhile.
+     * Returns whether storing a loaded value is skipped because of an outage. A store that waited for the failover could restore a value
+     * that other processes have evicted meanwhile.
      */
     private boolean trySkipFill(byte[] redisKey, byte[] bytes) {
         if (context.factory().readsFromReplicas() && mayBlock() && outages.isOnReplica(redisKey, bytes)) {
@@ -470,7 +470,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         }
     }
 
-    /** The client does not repeat a DEL, whose count could differ. A cache can, unless its caller has waited long already. */
+    /** Whether to retry a DEL whose outcome is unknown. The client does not, as the count could differ; a cache can accept that. */
     private static boolean isRetryable(Throwable failure, long startNanos) {
         return failure.getCause() instanceof OutcomeUnknownException
                 && System.nanoTime() - startNanos < DELETE_RETRY_WINDOW_NANOS;

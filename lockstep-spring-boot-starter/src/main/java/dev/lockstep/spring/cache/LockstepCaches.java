@@ -17,8 +17,8 @@ import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * The replacement for Spring Boot's cache manager. It returns Lockstep's caches in place of Spring's, and those of {@link NamedCaches}
- * beans.
+ * The replacement for Spring Boot's cache manager. Its {@link CacheExtender} replaces each of Spring's caches by an outage-tolerant cache,
+ * or by a <em>database cache</em>, which is kept consistent with a database. It also returns the caches of {@link NamedCaches} beans.
  */
 final class LockstepCaches extends RedisCacheManager {
 
@@ -54,7 +54,7 @@ final class LockstepCaches extends RedisCacheManager {
                     .findFirst()
                     .orElseGet(() -> super.getCache(name));
             if (cache instanceof RedisCacheAdapter adapter) {
-                cache = adapter.target(); // whose native cache is the ReadThrough
+                cache = adapter.target(); // unwrap the database cache
             }
             if (cache != null) {
                 resolvedCaches.put(name, cache);
@@ -83,6 +83,8 @@ final class LockstepCaches extends RedisCacheManager {
     @Override
     protected Cache decorateCache(Cache cache) {
         RedisCache extended = extender.extend((RedisCache) cache, isTransactionAware());
+        // A database cache (the adapter) must see evictions before the commit, so it gets no transaction-aware
+        // decorator.
         return extended instanceof RedisCacheAdapter ? extended : super.decorateCache(extended);
     }
 

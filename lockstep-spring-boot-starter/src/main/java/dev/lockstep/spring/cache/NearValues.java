@@ -30,6 +30,7 @@ final class NearValues implements AutoCloseable {
      */
     @Nullable
     Tracked<NearValue> find(byte[] key, @Nullable Session session) {
+        // kept() looks only in local memory. With a session, it ignores entries older than what the session has seen.
         Tracked<NearValue> found = session == null ? nearCache.kept(key) : nearCache.kept(key, session);
         if (found != null) {
             hits.increment();

@@ -29,7 +29,10 @@ final class Outage {
     private static final int DELETE_BATCH_SIZE = 500;
     private static final String ALWAYS_DELETE = "";
 
-    /** Replicas may lack the last writes to a few keys. After this many failures in a row, only a sample of reads is tried. */
+    /**
+     * Replica reads may fail for just a few keys, whose last writes the replicas lack. So reads are throttled only after this many
+     * consecutive failures.
+     */
     private static final int MAX_READ_FAILURES = 8;
 
     private static final int READS_PER_SAMPLE = 100;
@@ -38,7 +41,10 @@ final class Outage {
     private final byte[] probeKey;
     private final PendingClears pendingClears;
 
-    /** For each key, the digest of a value with which it need not be deleted, or {@link #ALWAYS_DELETE}. */
+    /**
+     * For each dirty key, the digest of the value loaded during the outage, or {@link #ALWAYS_DELETE}. The key is kept if Redis turns out
+     * to hold that value.
+     */
     @GuardedBy("this")
     private final Map<ByteBuffer, String> digestByDirtyKey = new LinkedHashMap<>();
 
@@ -70,7 +76,7 @@ final class Outage {
         return callFailed.get();
     }
 
-    /** Returns whether this is the first. */
+    /** Records a failed call, and returns whether it is the first of this outage. */
     boolean recordFailedCall() {
         return !callFailed.getAndSet(true);
     }
@@ -97,7 +103,10 @@ final class Outage {
         return markDirty(scope, key, ALWAYS_DELETE);
     }
 
-    /** Every bypassed read loads its value. Removing all these keys would empty the cache just when it is back. */
+    /**
+     * Marks a key for deletion unless Redis holds this value. Every read during the outage loads its value, so deleting all loaded keys
+     * would empty the cache on recovery.
+     */
     boolean markDirtyUnlessEqual(CacheScope scope, byte[] key, byte[] value) {
         return markDirty(scope, key, DigestUtils.md5DigestAsHex(value));
     }

@@ -46,12 +46,15 @@ final class OutageTracker implements AutoCloseable {
     private static final long RETRY_MILLIS = 100;
     private static final Duration COMPARISON_TIMEOUT = Duration.ofMillis(250);
 
+    /** The key in {@link #byShard} for an outage whose shard is unknown, which affects all keys. */
     private static final String ALL_SHARDS = "";
 
     private final LockstepConnectionFactory factory;
     private final @Nullable Duration readTimeout;
     private final Map<String, Outage> byShard = new ConcurrentHashMap<>();
+    /** Incremented whenever writes start to be deferred, so that a write can detect that this happened while it was in flight. */
     private final AtomicInteger outageStarts = new AtomicInteger();
+
     private final LongAdder bypassedReads = new LongAdder();
     private final PendingClears pendingClears;
     private final AtomicBoolean unconfirmedLogged = new AtomicBoolean();
@@ -101,6 +104,8 @@ final class OutageTracker implements AutoCloseable {
             return false;
         }
         Node primary = shard.primary();
+        // isolation() is non-null if unreachable sentinels may have replaced the primary; trouble() if commands cannot
+        // be sent.
         return (primary == null || !primary.reachable() || factory.lockstep().isolation() != null)
                 && factory.lockstep().trouble() != null;
     }
@@ -170,7 +175,10 @@ final class OutageTracker implements AutoCloseable {
         return value;
     }
 
-    /** As {@link #read}, for a read that was sent; without a value its future completes on a thread that may block. */
+    /**
+     * As {@link #read}, for a read that is already in flight. A miss completes on a thread that may block, since the caller then loads the
+     * value.
+     */
     <T> CompletableFuture<@Nullable T> readAsync(byte[] key, CompletableFuture<@Nullable T> redisRead) {
         CompletableFuture<@Nullable T> result = readTimeout == null
                 ? redisRead
@@ -186,7 +194,7 @@ final class OutageTracker implements AutoCloseable {
                 : CompletableFuture.completedFuture(value));
     }
 
-    /** Throws the exception of a read again, unless it says that the shard cannot be reached. */
+    /** Records an outage if the failure indicates one and outages are tolerated; otherwise rethrows it. */
     void onReadFailed(byte[] key, RuntimeException failure) {
         if (readTimeout == null || !isOutage(failure)) {
             throw failure;
@@ -215,7 +223,7 @@ final class OutageTracker implements AutoCloseable {
         }
     }
 
-    /** Throws the exception of a change again, unless it says that the shard cannot be reached: then the key will be removed. */
+    /** Marks the key dirty if the failure indicates an outage and outages are tolerated; otherwise rethrows it. */
     void onWriteFailed(CacheScope scope, byte[] key, RuntimeException failure) {
         if (readTimeout == null || !isOutage(failure)) {
             throw failure;
@@ -381,8 +389,8 @@ final class OutageTracker implements AutoCloseable {
     }
 
     /**
-     * Whether a write failed only because replicas did not confirm it, and that is ignored. A call that would survive a dead primary must
-     * survive a dead replica.
+     * Whether to ignore a write's failure because it only lacks the replicas' confirmation. A cache that tolerates a dead primary should
+     * also tolerate a dead replica.
      */
     boolean toleratesUnconfirmed(Throwable failure) {
         for (Throwable cause : Causes.of(failure)) {

@@ -7,8 +7,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The puts and evictions of one cache that have returned to a reactive caller, and that Redis has not answered yet. A replica or a near
- * cache would still show other threads the value before. Thread-safe.
+ * The asynchronous puts and evictions of one cache that Redis has not acknowledged yet, although their callers have continued. Reads
+ * consult them first, since a replica or the in-process near cache would still return the previous value. Thread-safe.
  */
 final class PendingChanges {
 

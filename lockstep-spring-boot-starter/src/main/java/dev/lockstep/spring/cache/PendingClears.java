@@ -66,9 +66,10 @@ final class PendingClears implements AutoCloseable {
     }
 
     /**
-     * Starts the next removal of the cache. It has one at a time, so that many tenants do not occupy all threads in an outage.
+     * Completes or requeues a scope, and starts the cache's next removal. Each cache runs one removal at a time, so that many tenants do
+     * not occupy all threads in an outage.
      *
-     * @param servedRequests how many requests the last removal has served; 0 if it has failed
+     * @param servedRequests the scope's request count when the removal began; 0 if the removal failed
      */
     private synchronized void onRemovalEnded(CacheScope scope, long servedRequests) {
         Map<CacheScope, Long> pending = Objects.requireNonNull(requestCounts.get(scope.cache()));
@@ -103,7 +104,10 @@ final class PendingClears implements AutoCloseable {
         return requestCounts.getOrDefault(scope.cache(), Map.of()).containsKey(scope);
     }
 
-    /** Decides by the key, since caches without prefixes share their entries. */
+    /**
+     * Whether the key has the prefix of a pending clear of any cache. Caches without prefixes share their entries, so the cache does not
+     * matter.
+     */
     boolean coversKey(byte[] key) {
         if (prefixesByLength.isEmpty()) {
             return false;

@@ -5,8 +5,11 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys that a cache has just missed. Spring does not say whether a put stores a loaded value, and may make it on another thread. A
- * wrong guess changes only how long a put waits in an outage, and whether an equal entry outlasts that. Thread-safe.
+ * A small, lossy set of the keys that a cache has just missed. It is used to guess whether a put stores a loaded value or an update, since
+ * Spring does not say, and may put on another thread.
+ *
+ * <p>The guess matters only during a Redis outage. It affects how long the put waits, and whether an equal entry in Redis is kept on
+ * recovery. Thread-safe.
  */
 final class RecentMisses {
 

@@ -18,7 +18,9 @@ final class ScanRemoval {
 
     private static final int SCAN_COUNT = 1000;
 
-    /** Slots may move for hours, and a caller may be waiting. */
+    /**
+     * The scan is repeated if the topology changed during it. The passes are limited, since resharding may take hours while a caller waits.
+     */
     private static final int MAX_PASSES = 3;
 
     private final LockstepConnectionFactory factory;

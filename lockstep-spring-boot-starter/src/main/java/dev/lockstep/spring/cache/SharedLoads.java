@@ -48,8 +48,8 @@ final class SharedLoads {
         }
 
         /**
-         * Whether this process has changed the key since the load began, so that what was loaded may be old. The caller must ask again
-         * after writing the value: a change after that also reaches Redis later.
+         * Whether this process has changed the key since the load began, so that the loaded value may be stale. The caller must check again
+         * after storing the value. A change after that check is safe, since it reaches Redis after the value.
          */
         boolean isSuperseded() {
             return superseded;

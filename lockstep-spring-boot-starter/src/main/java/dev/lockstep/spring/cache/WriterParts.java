@@ -60,6 +60,7 @@ record WriterParts(
                             CacheStatisticsCollector.class,
                             BatchStrategy.class,
                             boolean.class);
+            // The last argument turns asynchronous writes off.
             RedisCacheWriter synchronousWriter = BeanUtils.instantiateClass(
                     constructor,
                     factory,

@@ -127,6 +127,11 @@ final class CacheAdvisorPostProcessor implements SmartInstantiationAwareBeanPost
         return -1;
     }
 
+    /**
+     * Produces this order, outermost first: the transaction of methods that evict before the commit, {@link #trackCall},
+     * {@link #evictOnFailure}, Spring's cache interceptor, {@link #runMethod}, the transaction of other methods, and {@link #markEntered}.
+     * A transaction advisor that is already outside the cache interceptor stays there.
+     */
     private void rearrangeAdvisors(Advised proxy, int cacheIndex) {
         int transactionIndex = indexOf(proxy, BeanFactoryTransactionAttributeSourceAdvisor.class);
         if (transactionIndex > cacheIndex) {
@@ -152,7 +157,10 @@ final class CacheAdvisorPostProcessor implements SmartInstantiationAwareBeanPost
         proxy.addAdvisor(around(evictOnSuccessMethods, CacheAdvisorPostProcessor::markEntered));
     }
 
-    /** Runs inside all other advisors. A call that one of them rejects, as validation does, has changed nothing. */
+    /**
+     * Records that the method itself was reached. A call that an outer advisor rejects, as validation does, has changed nothing and needs
+     * no eviction.
+     */
     private static @Nullable Object markEntered(MethodInvocation invocation) throws Throwable {
         ((ProxyMethodInvocation) invocation).setUserAttribute(ENTERED_ATTRIBUTE, true);
         return invocation.proceed();
@@ -195,7 +203,8 @@ final class CacheAdvisorPostProcessor implements SmartInstantiationAwareBeanPost
             if (((ProxyMethodInvocation) invocation).getUserAttribute(ENTERED_ATTRIBUTE) == null) {
                 throw e;
             }
-            // With soon-equal the method's own transaction may have ended already.
+            // Evict, unless the method's own transaction has already ended with a rollback. That can happen for caches
+            // that evict after the commit, whose transaction stays inside this advisor.
             if (!CachedCall.sawOnlyRollbacks()
                     || TransactionSynchronizationManager.isActualTransactionActive()
                     || transactionOf(invocation.getMethod(), typeOf(invocation)) == null) {
@@ -217,7 +226,7 @@ final class CacheAdvisorPostProcessor implements SmartInstantiationAwareBeanPost
         return source == null ? null : source.getTransactionAttribute(method, type);
     }
 
-    /** How the method treats the current transaction. Without one, or without an annotation, it suspends none. */
+    /** The method's transaction propagation; SUPPORTS if no transaction is active or the method has no transaction attribute. */
     private int effectivePropagation(Method method, Class<?> type) {
         TransactionAttribute attribute =
                 TransactionSynchronizationManager.isActualTransactionActive() ? transactionOf(method, type) : null;
@@ -248,13 +257,15 @@ final class CacheAdvisorPostProcessor implements SmartInstantiationAwareBeanPost
         return new ComposablePointcut(pointcut).intersection(matcher);
     }
 
-    /** A resolver may choose any cache for an operation that names none. */
+    /**
+     * Whether the operation may use a cache whose configured pattern passes the test. Without cache names, a resolver may choose any cache.
+     */
     private boolean targetsCache(CacheOperation operation, Predicate<String> patterns) {
         return operation.getCacheNames().isEmpty()
                 || operation.getCacheNames().stream().anyMatch(name -> patterns.test(patternOf(operation, name)));
     }
 
-    /** The pattern that covers the cache of an annotation; empty if none does. Spring asks with the first call of a method. */
+    /** The configured name or pattern that covers an annotation's cache; empty if none does. Evaluated on a method's first call. */
     private String patternOf(CacheOperation operation, String name) {
         List<String> key = List.of(operation.getCacheManager(), operation.getCacheResolver(), name);
         String pattern = patternByCache.get(key);
@@ -266,7 +277,7 @@ final class CacheAdvisorPostProcessor implements SmartInstantiationAwareBeanPost
         return pattern;
     }
 
-    /** A manager may add to the name, or strip from it. */
+    /** Matches the name of the cache that the manager returns, which may differ from the name in the annotation. */
     private String patternOfActualName(CacheOperation operation, String name) {
         try {
             CacheManager manager = beans.getBean(ExtendedManagers.class).managerOf(operation);

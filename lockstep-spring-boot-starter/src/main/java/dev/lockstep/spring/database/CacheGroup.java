@@ -50,6 +50,7 @@ final class CacheGroup {
         return CacheNames.property("lockstep.cache", pattern);
     }
 
+    /** The consistency level as it is written in properties, such as {@code never-older}. */
     String levelName() {
         return opener.level().name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
@@ -58,21 +59,24 @@ final class CacheGroup {
         return propertyPrefix() + ".database=" + levelName();
     }
 
-    /** The setting that makes these database caches. */
+    /** The property assignment that enabled this group, for messages. */
     String mainSetting() {
         return settings.follow().isEmpty()
                 ? levelSetting()
                 : propertyPrefix() + ".follow=" + String.join(",", settings.follow());
     }
 
+    /** Whether an explicit {@code Cache.put} after a miss may store its value, instead of evicting the key. */
     boolean fillsOnPut() {
         return settings.fillOnPut() != FillOnPut.OFF;
     }
 
+    /** Whether such a put may store its value even if no database query was observed. */
     boolean fillsOnPutAfterAnyLoad() {
         return settings.fillOnPut() == FillOnPut.ANY_LOAD;
     }
 
+    /** The key mapping of the cache named {@link #rootName}, with which the shared {@code ReadThrough} is opened. */
     KeyResolver rootResolver() {
         return rootResolver.obtain();
     }
@@ -82,10 +86,12 @@ final class CacheGroup {
         if (inactiveReason != null) {
             throw new IllegalStateException(mainSetting() + " cannot take effect: " + inactiveReason);
         }
+        // The root uses the default Redis client (empty server label), and has no root resolver of its own.
         return new KeyResolver(this, managers.define(rootName()), "", null);
     }
 
     KeyResolver resolverFor(CacheDefinition definition) {
+        // A manager with another Redis client labels its values with its name, to keep equal keys apart.
         return new KeyResolver(
                 this,
                 definition,

@@ -22,7 +22,7 @@ final class CacheOpener {
     /** An open cache. */
     record OpenCache(ReadThrough<Object, Object> readThrough, ValueSource source) {}
 
-    /** How long after the start of an attempt callers that hold connections still wait for it. */
+    /** How long a caller that may hold a connection waits for an attempt, counted from the attempt's start. */
     private static final long OPEN_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private record Attempt(CompletableFuture<OpenCache> result, long startNanos) {}
@@ -44,9 +44,10 @@ final class CacheOpener {
     }
 
     /**
-     * The open cache.
+     * Returns the cache, and opens it if necessary.
      *
-     * @throws DataAccessResourceFailureException if the database is away, or the caller has to give its connection back first
+     * @throws DataAccessResourceFailureException if the database is unreachable, or the wait of a caller that may hold a connection times
+     *     out
      */
     OpenCache get() {
         OpenCache cache = opened;
@@ -61,7 +62,7 @@ final class CacheOpener {
         return cache;
     }
 
-    /** For a reader, which can do without the cache: null if it is not open, and the caller may hold a connection. */
+    /** Like {@link #get}, for readers, which can bypass the cache. A caller that may hold a connection gets null instead of waiting. */
     @Nullable
     OpenCache getOrNull() {
         OpenCache cache = opened;
@@ -84,8 +85,13 @@ final class CacheOpener {
         return getOrStartAttempt().result();
     }
 
+    /**
+     * Waits for the current attempt. The time limit, after which the result is null, applies only if this thread may hold a connection that
+     * the attempt needs.
+     */
     private @Nullable OpenCache await(long waitNanos) {
         Attempt attempt = getOrStartAttempt();
+        // Use a copy, so that the timeout does not complete the shared future.
         CompletableFuture<@Nullable OpenCache> result = attempt.result().thenApply(open -> open);
         if (TransactionSynchronizationManager.isSynchronizationActive()
                 || !TransactionSynchronizationManager.getResourceMap().isEmpty()) {

@@ -13,7 +13,12 @@ import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.core.env.Environment;
 
-/** Derives a database cache's {@link CacheSpec} from the settings of Spring's own cache of that name. */
+/**
+ * Derives the {@link CacheSpec} of a database cache (one kept consistent with a database) from the settings of Spring's cache of that name.
+ *
+ * <p>At the level never-older, keys are invalidated before the commit; at soon-equal, after it. Prepare is a migration step that
+ * invalidates like never-older but serves no reads, and so has no near (in-process) cache.
+ */
 final class CacheSpecs {
 
     private static final Duration MAX_NULL_TTL = Duration.ofMinutes(5);
@@ -38,17 +43,22 @@ final class CacheSpecs {
 
     private CacheSpecs() {}
 
-    /** @param isAutoConfigured if not, or with a pattern, each cache of the group may have its own expiry */
+    /**
+     * Builds the spec shared by a group: all caches that one configured name or pattern covers.
+     *
+     * @param isAutoConfigured whether the cache manager is Spring Boot's
+     */
     static CacheSpec<Object> of(CacheGroup group, boolean isAutoConfigured, Environment environment) {
         Level level = group.opener.level();
         SpringCacheFormat springFormat = group.rootResolver().springFormat();
-        boolean isSingle = isAutoConfigured && !CacheNames.hasWildcard(group.pattern);
-        Duration expiry = isSingle ? springFormat.maxExpiry() : SpringCacheFormat.MAX_EXPIRY;
+        // With a custom manager or a wildcard, each cache may have its own TTL, so the spec holds only an upper limit.
+        boolean isSingleCache = isAutoConfigured && !CacheNames.hasWildcard(group.pattern);
+        Duration expiry = isSingleCache ? springFormat.maxExpiry() : SpringCacheFormat.MAX_EXPIRY;
         Duration nullTtl = expiry.compareTo(MAX_NULL_TTL) < 0 ? expiry : MAX_NULL_TTL;
         CacheSpec<Object> spec = CacheSpec.of(springFormat)
                 .agreement(level == Level.SOON_EQUAL ? Agreement.SOON_EQUAL : Agreement.NEVER_OLDER)
                 .expiry(expiry)
-                .absence(!isSingle || springFormat.isAllowNullValues() ? nullTtl : Duration.ZERO);
+                .absence(!isSingleCache || springFormat.isAllowNullValues() ? nullTtl : Duration.ZERO);
         Map<String, Near> nearCaches = Binder.get(environment)
                 .bind(
                         "lockstep.near-cache",

@@ -23,9 +23,13 @@ final class CachedCall {
     private final Thread thread = Thread.currentThread();
     private final boolean readOnly;
     private final boolean requiresNew;
+    /** The cache misses of this call whose values have not been stored yet. */
     private final List<PendingLoad> loads = new ArrayList<>(1);
+
     private final List<Runnable> endActions = new ArrayList<>(0);
+    /** Identifies the last eviction that threw during this call; null if none did. */
     private @Nullable Object failedEviction;
+
     private boolean failing;
     private boolean inMethodBody;
     private boolean hasRun;
@@ -33,6 +37,7 @@ final class CachedCall {
     private boolean rolledBack;
     private volatile boolean async;
     private boolean expectsPut;
+    /** One for the calling thread, plus one for a pending asynchronous result. */
     private int referenceCount = 1;
 
     private CachedCall(@Nullable CachedCall outer, boolean readOnly, boolean requiresNew) {
@@ -86,6 +91,7 @@ final class CachedCall {
         }
     }
 
+    /** Whether the call is ending with an exception after this eviction failed. */
     boolean failsBecauseOf(Object eviction) {
         return failing && eviction.equals(failedEviction);
     }
@@ -128,7 +134,7 @@ final class CachedCall {
             try {
                 result = body.run();
             } catch (DataAccessResourceFailureException e) {
-                throw e; // no connection could be had, for example by an inner load that has searched already
+                throw e; // no retry: a nested load may have searched for a connection already
             } catch (Throwable e) {
                 if (call.needsAnotherRun(true)) {
                     continue;
@@ -219,7 +225,10 @@ final class CachedCall {
         loads.add(load);
     }
 
-    /** Records a miss in Spring's own cache, so that an asynchronous result counts as loaded, not as changed. */
+    /**
+     * Records a miss for which no load is tracked, so that the put of an asynchronous result is still treated as a loaded value and not as
+     * a change.
+     */
     synchronized void expectPut() {
         expectsPut = readOnly;
     }
@@ -243,7 +252,7 @@ final class CachedCall {
         return null;
     }
 
-    /** Whether the value comes from another thread than the one that has called, or may do so. */
+    /** Whether the method returned a future, so that the value may come from another thread. */
     boolean isAsync() {
         return async;
     }
@@ -273,7 +282,7 @@ final class CachedCall {
         return wrapped;
     }
 
-    /** False if nothing is being loaded. */
+    /** Keeps the call open for an asynchronous result. Returns false, and does nothing, if no value is being loaded. */
     private synchronized boolean retain() {
         if (loads.isEmpty() && !expectsPut) {
             return false;

@@ -29,16 +29,18 @@ final class CommitHook implements TransactionExecutionListener, BeanPostProcesso
 
     @Override
     public void beforeCommit(TransactionExecution transaction) {
-        // The end of a savepoint is no commit, and PostgreSQL may take back locks that were taken there.
+        // Releasing a savepoint is not a commit, and PostgreSQL drops locks on a rollback to an earlier savepoint.
         if (transaction.isNested() || transaction.isRollbackOnly()) {
             return;
         }
+        // Lets running cache loads check this transaction's connection; true stands for a commit.
         CachedCall.onTransactionEnding(true);
         if (TransactionChanges.current() == null) {
             return;
         }
         try {
-            // What JPA has not yet written would otherwise be written with the locks held, or even change more keys.
+            // Flush first. Otherwise JPA would write while the cache keys' database locks are held, and might evict
+            // more keys.
             if (transaction instanceof TransactionStatus status && !transaction.isReadOnly()) {
                 status.flush();
             }

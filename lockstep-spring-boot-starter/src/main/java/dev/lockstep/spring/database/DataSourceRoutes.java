@@ -49,6 +49,7 @@ final class DataSourceRoutes {
             return;
         }
         for (DataSource dataSource : reachable) {
+            // A DataSource that holds a collection of DataSources is taken to be a router.
             boolean isThirdParty = !(dataSource instanceof AbstractRoutingDataSource)
                     && Delegates.hasCollectionOf(dataSource, DataSource.class);
             if (isThirdParty && thirdPartyRouter == null) {
@@ -81,7 +82,7 @@ final class DataSourceRoutes {
         return thirdPartyRouter;
     }
 
-    /** The one for which Spring has bound a connection to this thread, preferably the cache's own; null if there is none. */
+    /** The related DataSource for which Spring has bound a connection to this thread, preferably the cache's own; null if there is none. */
     @Nullable
     DataSource boundDataSource() {
         if (isBound(source)) {

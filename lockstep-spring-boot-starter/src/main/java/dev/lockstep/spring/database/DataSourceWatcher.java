@@ -61,7 +61,7 @@ final class DataSourceWatcher implements BeanPostProcessor {
 
     private final List<JdbcSource> sources = new CopyOnWriteArrayList<>();
 
-    /** Those that the application uses. Guarded by this. */
+    /** The DataSources that have been wrapped. Guarded by this. */
     private final Set<DataSource> pools = Collections.newSetFromMap(new WeakHashMap<>());
 
     private final ConfigurableListableBeanFactory beans;
@@ -84,7 +84,7 @@ final class DataSourceWatcher implements BeanPostProcessor {
         }
     }
 
-    /** Behind a router, any of several databases may have the connection. */
+    /** Gets a connection through each cached database's {@link JdbcSource} in turn, since a routing DataSource may lead to any of them. */
     private Connection acquireConnection(DataSource pool, JdbcSource.ConnectionSupplier direct) throws Throwable {
         JdbcSource.ConnectionSupplier chain = direct;
         for (JdbcSource source : sources) {
@@ -136,7 +136,7 @@ final class DataSourceWatcher implements BeanPostProcessor {
                         field -> watchTemplates(field.get(owner), depth + 1),
                         field -> isTemplate(field.getType()) && field.trySetAccessible());
             } catch (IllegalStateException e) {
-                // A field has the type of a library that is missing. Loads by this bean count as not seen.
+                // A field's type is not on the class path. This bean's queries stay unobserved.
             }
         }
     }
@@ -148,7 +148,8 @@ final class DataSourceWatcher implements BeanPostProcessor {
     }
 
     private DataSource wrap(DataSource pool) {
-        // Spring treats these in ways of their own; the first include those that are watched already.
+        // Spring handles these types specially, which a proxy would hide. Already wrapped pools are
+        // InfrastructureProxies.
         if (pool instanceof InfrastructureProxy
                 || pool instanceof SmartDataSource
                 || pool instanceof TransactionAwareDataSourceProxy
@@ -201,8 +202,7 @@ final class DataSourceWatcher implements BeanPostProcessor {
             this.pool = pool;
             this.watched = watched;
             ReflectionUtils.shallowCopyFieldState(original, this);
-            // The field is final, and has the name of this class. Applications switch on the log of SQL by Spring's
-            // name.
+            // Keep JdbcTemplate's logger name, by which applications enable SQL logging. The field is final.
             new DirectFieldAccessor(this).setPropertyValue("logger", LogFactory.getLog(JdbcTemplate.class));
         }
 
@@ -212,7 +212,7 @@ final class DataSourceWatcher implements BeanPostProcessor {
             return source == pool ? watched : source;
         }
 
-        /** A load may take a connection from it, or make another template of it. */
+        /** Returns the proxy during a cache load, which may use the DataSource directly. */
         @Override
         public @Nullable DataSource getDataSource() {
             DataSource source = super.getDataSource();

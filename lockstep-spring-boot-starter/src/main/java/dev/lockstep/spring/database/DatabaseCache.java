@@ -32,6 +32,7 @@ final class DatabaseCache implements Cache {
 
     private static final Logger log = LoggerFactory.getLogger(DatabaseCache.class);
 
+    /** The settings and state shared by all caches that one configured name or pattern covers. */
     final CacheGroup group;
 
     private final String name;
@@ -89,15 +90,17 @@ final class DatabaseCache implements Cache {
         return find(keyResolver.get().resolve(key), CachedCall.current(), false);
     }
 
-    /** Whether the current transaction has changed it, so that only this transaction sees what it has written. */
+    /** Whether the current transaction has evicted this key. It must then bypass the cache to see its own writes. */
     private boolean isChangedInTransaction(ResolvedKey key) {
         TransactionChanges changes = TransactionChanges.current();
         return changes != null && changes.has(this, key);
     }
 
     /**
-     * @param call whose method is called if nothing is found; null if the application asks the cache itself
-     * @param synchronizedLoad whether the application has asked for one load at a time
+     * Looks a key up. On a miss, returns null and, if the caller will load the value, registers a {@link PendingLoad}.
+     *
+     * @param call the annotated method call that runs on a miss; null if the application calls the cache directly
+     * @param synchronizedLoad whether {@code sync = true} applies
      */
     private @Nullable ValueWrapper find(ResolvedKey key, @Nullable CachedCall call, boolean synchronizedLoad) {
         CacheOpener.OpenCache opened = opener.getOrNull();
@@ -123,18 +126,21 @@ final class DatabaseCache implements Cache {
         ReadThrough<Object, Object> readThrough = keyResolver.get().view(opened.readThrough(), key.namespace());
         Object structuredKey = key.structured();
 
+        // peek() reads without claiming the key (reserving the right to fill it). Use it if no cacheable put can
+        // follow, or if this thread is already loading the key.
         boolean mayLoad = call == null ? group.fillsOnPut() && !opened.source().holdsConnection() : call.isReadOnly();
         if (!mayLoad || CachedCall.isLoading(this, key)) {
             return toValueWrapper(readThrough.peek(structuredKey));
         }
         ManualLoad.abandon(this, key);
-        // A new transaction suspends only a transaction of the same source, together with its JPA state.
+        // REQUIRES_NEW gives a fresh snapshot and JPA context only if it suspends a transaction of this database.
         boolean requiresNew =
                 call != null && call.requiresNewTransaction() && opened.source().boundConnection() != null;
         boolean readsLatest = requiresNew || opened.source().readsLatestCommitted();
         Lookup<Object> lookup = readsLatest
                 ? lookUp(readThrough, opened.source(), structuredKey, synchronizedLoad)
                 : readThrough.peek(structuredKey);
+        // A transaction that has run no statement has no old snapshot yet, so the key can be claimed after all.
         if (!readsLatest && !lookup.isFound() && opened.source().isInIdleTransaction()) {
             readsLatest = true;
             lookup = readThrough.lookUpWithoutWaiting(structuredKey);
@@ -150,6 +156,8 @@ final class DatabaseCache implements Cache {
             logUncacheableLoad();
             load.abandon(); // now, so that nobody waits for it
         }
+        // Keep the load until its put. A never-older cache does so even without a claim, to verify that the primary
+        // answers.
         if (call == null) {
             if (readsLatest) {
                 ManualLoad.begin(load);
@@ -282,9 +290,10 @@ final class DatabaseCache implements Cache {
         }
     }
 
-    /** Takes no claim, since the value is older than this call. */
+    /** Looks the key up without claiming it, since the value was computed before this call and may be stale. */
     @Override
     public @Nullable ValueWrapper putIfAbsent(Object key, @Nullable Object value) {
+        // A call that is not read-only keeps get() from starting a load.
         CachedCall withoutLoad = CachedCall.begin(false, false);
         ValueWrapper found;
         try {
@@ -334,7 +343,7 @@ final class DatabaseCache implements Cache {
         if (changes != null) {
             try {
                 changes.add(this, eviction);
-                // Within a router's transaction, neither Spring's commit nor its rollback reaches the database.
+                // A routing DataSource may run its own transaction, which Spring's commit and rollback do not control.
                 source().evictInExternalTransaction(this, eviction);
             } catch (DataAccessResourceFailureException e) {
                 changes.failCommit(e);
@@ -353,8 +362,9 @@ final class DatabaseCache implements Cache {
     }
 
     /**
-     * Evicts once more at the end of a method whose changes this eviction does not follow. With {@code beforeInvocation} it comes before
-     * them. And with soon-equal it belongs to the caller's transaction, though the method may commit one of its own.
+     * Schedules a second eviction for the end of the method, in two cases. Without a transaction, {@code beforeInvocation} evicts before
+     * the method's changes. In a transaction at soon-equal, the eviction waits for the caller's commit, although the method may commit its
+     * own transaction earlier.
      */
     private void repeatIfTooEarlyOrLate(CachedCall call, Eviction eviction, boolean inTransaction) {
         if (inTransaction ? level() != LockstepDatabaseProperties.Level.SOON_EQUAL : call.hasRun()) {
@@ -371,7 +381,10 @@ final class DatabaseCache implements Cache {
         });
     }
 
-    /** A failed eviction fails its method, for which {@link FailureEvictor} evicts again. That must not wait for Redis a second time. */
+    /**
+     * Evicts now, unless the same eviction has just failed this call. {@link FailureEvictor} repeats the evictions of a failed method,
+     * which would wait for Redis a second time.
+     */
     private void evictUnlessAlreadyFailed(Eviction eviction, @Nullable Object key, @Nullable CachedCall call) {
         Object id = Arrays.asList(this, key);
         if (call != null && call.failsBecauseOf(id)) {
@@ -400,6 +413,7 @@ final class DatabaseCache implements Cache {
         if (!source().evictInExternalTransaction(this, eviction)) {
             Changes changes = new Changes();
             eviction.addTo(changes, readThrough());
+            // Invalidates the keys as changes that are already committed.
             changes.committed();
         }
         if (eviction.plainEviction() != null) {

@@ -37,7 +37,10 @@ import org.springframework.dao.DataAccessResourceFailureException;
 
 /**
  * Creates, opens and describes an application's database caches: the Spring caches that {@code lockstep.cache.NAME.database} keeps
- * consistent with a database.
+ * consistent with a database. The caches that one configured name or pattern covers form a <em>group</em>.
+ *
+ * <p>At the level never-older, keys are invalidated before the commit; at soon-equal, after it. Prepare is a migration step in which
+ * Spring's ordinary cache still serves reads. A cache that <em>follows</em> tables is also invalidated from the database's change log.
  */
 @Order(0) // a cache's level comes first in its description
 final class DatabaseCaches
@@ -205,6 +208,7 @@ final class DatabaseCaches
             String name, ReadThrough<Object, Object> readThrough, KeyResolver resolver) {
         Changes changes = new Changes();
         resolver.evictionOfAllPrefixes().addTo(changes, readThrough);
+        // afterwards() deletes the keys in Redis, outside any transaction.
         CompletableFuture.runAsync(changes::afterwards, CacheOpener::runInBackground)
                 .whenComplete((done, failure) -> {
                     if (failure != null) {
@@ -251,6 +255,7 @@ final class DatabaseCaches
         }
     }
 
+    /** The configured patterns that match none of these cache names. */
     private Set<String> patternsWithout(Collection<String> caches) {
         CacheNames names = names();
         Set<String> unmatched = new HashSet<>(groups.keySet());

@@ -15,9 +15,11 @@ import org.springframework.beans.BeanWrapper;
 import org.springframework.beans.BeanWrapperImpl;
 
 /**
- * Delays the commit of a dynamic-datasource transaction until the near caches of all processes have dropped its evicted keys, so that it
- * waits once instead of per eviction. It wraps the pool's connection inside the router's, because the router skips its own callbacks for
- * some nested transactions. Confined to the transaction's thread.
+ * Delays the commit of a transaction of the dynamic-datasource library (a routing DataSource) until the near (in-process) caches of all
+ * processes have dropped the evicted keys. The transaction thus waits once, instead of once per eviction.
+ *
+ * <p>This is a proxy around the pooled connection inside the router's connection, because the router skips its own callbacks for some
+ * nested transactions. Confined to the transaction's thread.
  */
 final class DelayedCommit implements InvocationHandler {
 
@@ -53,7 +55,9 @@ final class DelayedCommit implements InvocationHandler {
         return commit;
     }
 
-    /** Gives all connections of a transaction the longest delay, since any of them may have the rows, and commit first. */
+    /**
+     * Gives all connections of a transaction the longest delay, since the connection that changed the rows is unknown and may commit first.
+     */
     static void propagate(List<Connection> connections) {
         if (connections.size() > 1) {
             List<DelayedCommit> commits = connections.stream()

@@ -7,12 +7,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An eviction from a database cache, whose Redis keys were computed when it was requested. At the commit, the thread may serve another
- * tenant, or none.
+ * An eviction from a database cache (a Spring cache that is kept consistent with a database). Its keys are computed when it is requested,
+ * since the key prefix may depend on the thread's tenant, which may have changed by the commit.
  *
- * @param namespaces one for each Redis key layout that some process may read; several during a rollout
- * @param keys the key in each layout; null to clear the namespaces
- * @param plainEviction removes the entry of Spring's ordinary cache of that name; null if no process reads that
+ * @param namespaces the key prefixes to evict from; several during a migration between Redis key formats
+ * @param keys the key in each of those formats; null to clear the namespaces
+ * @param plainEviction removes the entry of Spring's ordinary cache of the same name; null if no process reads that cache
  */
 record Eviction(
         List<Namespace> namespaces,

@@ -15,8 +15,11 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Evicts within transactions that Spring does not manage, such as those of a routing DataSource. Spring does not report their commit, so
- * each eviction takes its locks at once. The database holds them until the transaction ends, and no reader fills the keys before that.
+ * Evicts cache keys within transactions that Spring does not manage, such as those of a routing DataSource.
+ *
+ * <p>Spring does not report their commit, so each eviction immediately takes the keys' database locks, which stop readers from caching
+ * those keys until the transaction ends. Evictions without a lock are repeated after the transaction. That includes all evictions from
+ * soon-equal (eventually consistent) caches and from Spring's plain caches.
  */
 final class ExternalTransactions implements AutoCloseable {
 
@@ -25,10 +28,13 @@ final class ExternalTransactions implements AutoCloseable {
     /** PostgreSQL's state for a statement in a transaction that has failed. */
     private static final String SQLSTATE_ABORTED = "25P02";
 
-    /** Of MySQL and MariaDB. */
+    /** The error code of MySQL and MariaDB for a missing table privilege. */
     private static final int TABLE_ACCESS_DENIED = 1142;
 
-    /** Of dynamic-datasource, whose transactions have no connection until their first statement. */
+    /**
+     * Returns the current transaction ID of the dynamic-datasource library; null if the library is absent. Its transactions have no
+     * connection until their first statement.
+     */
     private static final @Nullable Method GET_XID_METHOD =
             findMethod("com.baomidou.dynamic.datasource.tx.TransactionContext", "getXID");
 
@@ -94,7 +100,9 @@ final class ExternalTransactions implements AutoCloseable {
         if (isRouterTransactionActive() && source.boundConnection() == null) {
             enlistRouterConnection();
         }
-        // Otherwise a connection without autocommit may be idle, or belong to a transaction that Spring has suspended.
+        // If the pool defaults to autocommit and Spring manages nothing here, any connection without autocommit is in
+        // a transaction. Otherwise such a connection may be idle or suspended, so use only enlisted connections: those
+        // that were already in a transaction when they were handed out.
         return source.defaultAutocommit
                         && source.boundConnection() == null
                         && !TransactionSynchronizationManager.isSynchronizationActive()
@@ -104,7 +112,7 @@ final class ExternalTransactions implements AutoCloseable {
                 : source.openConnections.enlisted();
     }
 
-    /** Gets the transaction's connection, since its first statement may follow the eviction or be unseen. */
+    /** Registers the connection of the router's transaction, which may not have been requested or observed yet. */
     private void enlistRouterConnection() {
         DataSource router = source.routes.thirdPartyRouter();
         if (router == null) {
@@ -113,6 +121,8 @@ final class ExternalTransactions implements AutoCloseable {
         try {
             Connection connection = router.getConnection();
             connection.close();
+            // A connection that survives close() belongs to the transaction. Add it as unwatched (not proxied) and
+            // enlisted.
             if (!connection.isClosed() && !connection.getAutoCommit()) {
                 source.openConnections.add(connection, false, true);
             }

@@ -75,7 +75,10 @@ final class FailureEvictor extends CacheAspectSupport {
             super(metadata, arguments, target);
         }
 
-        /** There is no result: a condition that needs it counts as true, and a key that needs it may be any key. */
+        /**
+         * A failed method has no {@code #result}. So a condition that uses it counts as true, and a key that uses it clears the whole
+         * cache.
+         */
         void evict() {
             CacheOperation operation = getOperation();
             boolean clearAll = RESULT_REFERENCE.matcher(operation.getKey()).find()

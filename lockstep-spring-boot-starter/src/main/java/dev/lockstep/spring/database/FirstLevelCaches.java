@@ -23,17 +23,17 @@ final class FirstLevelCaches {
         return ClassUtils.isPresent(type, FirstLevelCaches.class.getClassLoader());
     }
 
-    /** Whether an EntityManager that this thread has for longer than one load has a connection, and so may have read already. */
+    /** Whether an EntityManager bound to this thread holds a connection, and so may have read already. */
     static boolean holdsJpaConnection() {
         return JPA_PRESENT && Jpa.isConnected();
     }
 
-    /** Whether JPA has nothing that a load could get instead of what is in the database. */
+    /** Whether this thread's persistence contexts are known to hold no entities, so that a load must query the database. */
     static boolean isJpaContextEmpty() {
         return !JPA_PRESENT || Jpa.isEmpty();
     }
 
-    /** Clears the only cache that can be cleared unnoticed: that of MyBatis, which then queries again. */
+    /** Clears MyBatis's session cache. Unlike clearing JPA's, that is safe: it only causes another query. */
     static void clearMyBatis() {
         if (MYBATIS_PRESENT) {
             MyBatis.clear();

@@ -43,7 +43,9 @@ final class JdbcSource implements ValueSource {
     private final DataSource dataSource;
     private final CachedDatabase cachedDatabase;
     private final int defaultIsolation;
+    /** Whether the JDBC driver itself may route reads to replicas. */
     private final boolean driverRoutes;
+
     private final String product;
     private final String baseUrl;
     private final @Nullable String catalog;
@@ -75,7 +77,7 @@ final class JdbcSource implements ValueSource {
         return target == null ? dataSource : target;
     }
 
-    /** Lockstep has a migration for each kind of database that it knows. */
+    /** Whether Lockstep supports this database product; migration() throws if it does not. */
     private static boolean isSupported(DataSource dataSource) throws SQLException {
         try {
             CachedDatabase.migration(dataSource);
@@ -127,6 +129,7 @@ final class JdbcSource implements ValueSource {
 
     @Override
     public boolean isInIdleTransaction() {
+        // Here and below, checkConnections(true) creates a check of the connection's server that tolerates replicas.
         return FirstLevelCaches.isJpaContextEmpty()
                 && testBoundConnection(cachedDatabase.checkConnections(true)::mayBeIdle);
     }
@@ -139,7 +142,7 @@ final class JdbcSource implements ValueSource {
                         (!requiresDefaultSchema || isDefaultSchema(connection)) && check.markIfIdle(connection));
     }
 
-    /** Counts those of all DataSources, since a load may use any of them untracked. */
+    /** Counts the thread's bound connections of all DataSources, since a load may use any of them unobserved. */
     private static long boundConnectionCount() {
         return TransactionSynchronizationManager.getResourceMap().values().stream()
                 .filter(ConnectionHolder.class::isInstance)
@@ -170,7 +173,10 @@ final class JdbcSource implements ValueSource {
         return !isOtherProduct(connection) && check.mayKeep(connection, predatesLookup);
     }
 
-    /** Lockstep's queries would fail there, which may abort the application's transaction. */
+    /**
+     * Whether a router returned a connection to another database product. Lockstep's queries would fail there, and might abort the
+     * application's transaction.
+     */
     private boolean isOtherProduct(Connection connection) {
         try {
             return routes.hasRouter()
@@ -239,15 +245,18 @@ final class JdbcSource implements ValueSource {
     }
 
     /**
-     * Takes connections until one leads to the right server. Watches it only during a load, since a pool knows its connections by their
-     * class and identity. Behind a proxy it watches all, since a later load may use them.
+     * Takes connections from the pool until one leads to an acceptable server.
+     *
+     * <p>The connection is normally watched only during a load, since pools recognize their connections by class and identity. Behind a
+     * read/write-splitting database proxy all connections are watched, since a later load may use them.
      */
     Connection acquire(ConnectionSupplier pool) throws Throwable {
         PrimaryCheck check = currentCheck();
         boolean inRouterTransaction = ExternalTransactions.isRouterTransactionActive();
         while (true) {
             Connection connection = pool.get();
-            // Spring's proxy is not the pool's object anyway, and checking a lazy one now would make it connect.
+            // Always wrap Spring's connection proxies. They hide the pool's object anyway, and a check would connect a
+            // lazy one.
             if (isProxyOfSpring(connection)) {
                 return WatchedConnection.wrap(connection, this, inRouterTransaction);
             }
@@ -258,13 +267,14 @@ final class JdbcSource implements ValueSource {
                 openConnections.add(connection, false, enlisted);
                 return connection;
             }
+            // discards() aborts a connection that leads to the wrong server; the loop then takes another.
             if (enlisted || !mayRunCheckQuery() || !check.discards(connection)) {
                 boolean watched = CachedCall.isLoading() || check.isBehindProxy();
                 openConnections.add(connection, watched, enlisted);
                 if (enlisted) {
                     DelayedCommit.propagate(openConnections.enlisted());
                 } else if (hasBoundConnection()) {
-                    forEachLoad(load -> load.addUncheckedConnection(connection));
+                    forEachLoad(load -> load.addConnectionToCheck(connection));
                 }
                 return watched ? WatchedConnection.wrap(connection, this, enlisted) : connection;
             }
@@ -346,6 +356,8 @@ final class JdbcSource implements ValueSource {
         if (connection.getAutoCommit() || connection.isReadOnly() || isRoutedElsewhere(connection)) {
             return false;
         }
+        // In a dynamic-datasource transaction, the wait for in-process caches to drop the keys is deferred to the
+        // commit.
         DelayedCommit commit = DelayedCommit.install(connection);
         if (commit == null) {
             changes.beforeCommit(connection);
@@ -356,11 +368,16 @@ final class JdbcSource implements ValueSource {
         return true;
     }
 
+    /**
+     * Whether a router has deliberately sent this connection to another server than the cache's primary, where readers would not see its
+     * locks.
+     */
     private boolean isRoutedElsewhere(Connection connection) {
         if (!routes.hasRouter() || !supported) {
             return false;
         }
         PrimaryCheck check = cachedDatabase.checkConnections(true);
+        // mayKeep() queries the server, which sets outcome().
         return isOtherProduct(connection)
                 || (!check.isKnownAtPrimary(connection)
                         && !check.mayKeep(connection, false)

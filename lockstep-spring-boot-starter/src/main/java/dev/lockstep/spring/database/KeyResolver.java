@@ -28,13 +28,18 @@ import org.springframework.data.redis.serializer.RedisSerializationContext.Seria
 /**
  * Maps the keys of a Spring cache to those of the {@link ReadThrough} that keeps it consistent with a database.
  *
- * <p>Each key prefix, which may depend on the tenant, becomes a {@link Namespace}. Clearing one of its <em>parents</em> clears it too,
- * which emulates Spring's clearing by pattern. Its <em>variant</em> keeps values apart that share a Redis key here but would not in Spring.
- * The <em>layout</em> is shared ({@code prices:17}) or separate ({@code prices:~v2:17}). During a migration, evictions cover both layouts
- * and the plain entries of Spring's ordinary cache.
+ * <ul>
+ *   <li>Each key prefix, which may depend on the tenant, becomes a {@link Namespace}.
+ *   <li>Clearing one of a namespace's <em>parents</em> clears it too, which emulates Spring's clearing by pattern.
+ *   <li>A namespace's <em>variant</em> keeps values apart that share a Redis key here but would not in Spring.
+ *   <li>The <em>layout</em> of Redis keys is shared ({@code prices:17}) or separate ({@code prices:~v2:17}).
+ *   <li><em>Plain</em> entries are those of Spring's ordinary cache ({@code prices::17}). During a migration from that cache (the level
+ *       prepare, then the setting rollout), evictions cover plain entries and both layouts.
+ *   <li>A <em>group</em> is the set of caches that one configured name or pattern covers.
+ * </ul>
  *
- * <p>A fixed prefix cannot be told from a computed one, and processes may compute different ones at startup. So the Redis keys depend only
- * on the call: each prefix has those that a cache with this fixed prefix would have.
+ * <p>Processes may compute different prefixes at startup, and Spring does not reveal whether a prefix is fixed. So a call's Redis key
+ * depends only on that call's prefix, never on the <em>startup prefix</em>.
  */
 final class KeyResolver {
 
@@ -63,8 +68,11 @@ final class KeyResolver {
     private final boolean isMigrating;
     private final boolean evictsPlain;
     private final boolean hasStartupFormat;
+    /** Whether the cache is invalidated from the database's change log. */
     private final boolean followsLog;
+    /** Whether a change log rule names a key column, as in {@code product(id)}, rather than {@code product(*)}. */
     private final boolean followsColumn;
+
     private final StartupState startup;
     private final String defaultNamespace;
 
@@ -161,7 +169,7 @@ final class KeyResolver {
         return keyLayout == KeyLayout.SHARED ? startup.sharedNamespace() : startup.separateNamespace();
     }
 
-    /** Leaves Spring's own entries alone. */
+    /** An eviction that clears the namespaces of all prefixes, but no plain entries. */
     Eviction evictionOfAllPrefixes() {
         List<Namespace> namespaces = new ArrayList<>(List.of(Namespace.of(allPrefixesNamespace)));
         evictedLayouts.forEach(keyLayout -> namespaces.add(Namespace.of(startupNamespace(keyLayout))));
@@ -216,6 +224,7 @@ final class KeyResolver {
             namespaces.addAll(evictionOfAllPrefixes().namespaces());
         }
         boolean isPattern = key != null && springFormat.mayBePattern(key);
+        // If the key is a pattern or has no stable text, null keys clear the whole namespaces.
         return new Eviction(
                 namespaces,
                 key == null || isPattern || StructuredKey.hasUnstableText(key)
@@ -253,7 +262,10 @@ final class KeyResolver {
         }
     }
 
-    /** The separate layout also takes the key serializer's spelling, so that keys which it folds to one case evict each other. */
+    /**
+     * The text of a key. In the separate layout, applies any case folding of the key serializer, so that keys that it treats as equal evict
+     * each other.
+     */
     private String textOf(String prefix, Object key, KeyLayout keyLayout) {
         String text = springFormat.textOf(key);
         if (keyLayout == KeyLayout.SHARED) {
@@ -321,9 +333,11 @@ final class KeyResolver {
     }
 
     /**
-     * Spring clears by pattern, so clearing {@code prices::} also clears {@code prices::acme:}. The possible shorter prefixes are the
-     * startup prefix, and those that end with a delimiter after the cache's name. If the startup prefix begins with one of these, clearing
-     * that one clears all prefixes.
+     * Returns the namespaces whose clearing must also clear this prefix. Spring clears by pattern, so clearing {@code prices::} also clears
+     * {@code prices::acme:}.
+     *
+     * <p>The candidates are the startup prefix, and each leading part of this prefix that contains the cache's name and ends with a
+     * delimiter. Leading parts of the startup prefix are omitted, since {@link #eviction} clears all prefixes for them.
      */
     private List<String> parentsOf(String prefix) {
         List<String> parents = new ArrayList<>();

@@ -11,8 +11,9 @@ import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Verifies which database server answered one cache load, and decides whether to accept the result, retry or fail. The level never-older
- * requires the primary, unless the application chooses a replica. Not thread-safe.
+ * Verifies which database server answered one cache load, and decides whether to accept the result, retry or fail. A <em>never-older</em>
+ * cache must not return a value older than the last commit, so it requires the primary, unless the application chooses a replica. Not
+ * thread-safe.
  */
 final class LoadConnections {
 
@@ -26,7 +27,7 @@ final class LoadConnections {
     /** Whether the application chooses a server for each transaction. */
     private final boolean routed;
 
-    /** The caller's own transaction cannot move to another connection. */
+    /** Whether the load runs in its caller's transaction, and so cannot be retried on another connection. */
     private final boolean inCallersTransaction;
 
     /** Connections on which the check began a transaction, to make a proxy route them to the primary. */
@@ -70,9 +71,10 @@ final class LoadConnections {
         List.copyOf(pinnedConnections).forEach(this::release);
     }
 
-    /** Checks a connection that predates the load, but only if it may unintentionally lead elsewhere than the primary. */
+    /** Checks a connection that the thread held before the load, if it should lead to the primary but is not known to. */
     void checkIfUnverified(Connection held) {
         if (requiresPrimary && !routed && !check.isKnownAtPrimary(held)) {
+            // Called for its side effect: it records the connection's server in check.outcome().
             check.mayKeep(held, false);
         }
     }
@@ -91,16 +93,19 @@ final class LoadConnections {
     boolean needsRetry(boolean failed) {
         PrimaryCheck.Outcome outcome = check.outcome();
         boolean unsure = outcome == PrimaryCheck.Outcome.UNSURE;
+        // If the primary is not required, only count a replica's answer (answeredByReplica updates a meter).
         if (!requiresPrimary) {
             if (!unsure && outcome != PrimaryCheck.Outcome.PRIMARY) {
                 cache.readThrough().answeredByReplica();
             }
             return false;
         }
+        // Retry after each aborted connection, but only once if the server is unknown.
         if ((discarded || (unsure && !failed && !retriedWhenUnsure)) && canRunAgain()) {
             retriedWhenUnsure |= !discarded;
             return true;
         }
+        // No retry is left. Fail, unless the application's routing, transaction or settings allow another server.
         if ((discarded || outcome == PrimaryCheck.Outcome.NO_PRIMARY)
                 && !routed
                 && !inCallersTransaction
@@ -121,7 +126,7 @@ final class LoadConnections {
         check.restart();
     }
 
-    /** JPA would answer a second run with the entities of the first. */
+    /** Clears MyBatis's session cache, and returns whether a second run would query again. JPA would return the first run's entities. */
     private boolean canRunAgain() {
         FirstLevelCaches.clearMyBatis();
         return !inCallersTransaction && (requiresNew || FirstLevelCaches.isJpaContextEmpty());

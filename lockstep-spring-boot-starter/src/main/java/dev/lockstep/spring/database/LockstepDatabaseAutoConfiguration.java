@@ -44,6 +44,7 @@ public class LockstepDatabaseAutoConfiguration {
 
     private static final String READ_THROUGH_CLASS = "dev.lockstep.readthrough.ReadThrough";
 
+    /** The configured cache names and patterns whose consistency level matches. */
     static Set<String> cachePatterns(Environment environment, Predicate<Level> levels) {
         return Binder.get(environment)
                 .bindOrCreate(
@@ -104,6 +105,8 @@ public class LockstepDatabaseAutoConfiguration {
                 ObjectProvider<CacheOperationSource> operations,
                 ObjectProvider<PlatformTransactionManager> transactions,
                 ObjectProvider<TransactionAttributeSource> attributes) {
+            // The last argument lists the caches that are invalidated before the commit. Soon-equal caches are
+            // invalidated after it.
             return new CacheAdvisorPostProcessor(
                     beans,
                     operations,

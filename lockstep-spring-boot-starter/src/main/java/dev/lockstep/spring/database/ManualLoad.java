@@ -42,7 +42,10 @@ final class ManualLoad {
         this.load = load;
     }
 
-    /** Begins after a miss. An earlier miss of the cache whose queries were followed by no put is taken to have found nothing. */
+    /**
+     * Registers a load after a miss. Abandons earlier loads of the same cache that have run queries without a put, since they presumably
+     * found no value.
+     */
     static void begin(PendingLoad load) {
         abandon(earlier -> earlier.load.cache == load.cache && earlier.load.queryCount() > 0);
         List<ManualLoad> pending = new ArrayList<>(pending());
@@ -60,6 +63,10 @@ final class ManualLoad {
         Schedulers.parallel().schedule(() -> expireIfIdle(secondsLeft - 1, queriesSoFar), 1, TimeUnit.SECONDS);
     }
 
+    /**
+     * Runs once a second. Ends the load if it has not queried since the last check, or at its maximum lifetime. With
+     * {@code fill-on-put=any-load} a load need not query, so only the lifetime applies.
+     */
     private synchronized void expireIfIdle(int secondsLeft, int queriesBefore) {
         boolean mayBeLoading =
                 load.isQuerying() || load.queryCount() != queriesBefore || load.cache.group.fillsOnPutAfterAnyLoad();
@@ -77,7 +84,7 @@ final class ManualLoad {
         return wasPending;
     }
 
-    /** Ends this thread's load of the key, and leaves it to the caller; null if there is none. */
+    /** Removes this thread's load of the key and returns it, for the caller to complete or abandon; null if there is none. */
     static @Nullable PendingLoad take(DatabaseCache cache, ResolvedKey key) {
         for (ManualLoad manual : pending()) {
             if (manual.load.isFor(cache, key) && manual.tryEnd()) {
@@ -92,7 +99,9 @@ final class ManualLoad {
         abandon(manual -> manual.load.isFor(cache, key));
     }
 
-    /** After a write, a put may bring the new value instead of a loaded one. */
+    /**
+     * Abandons this thread's loads if the statement may write, since a later put may then carry the written value instead of a loaded one.
+     */
     static void beforeStatement(String sql) {
         if (isPending() && !isQuery(sql)) {
             abandon(any -> true);
@@ -154,6 +163,7 @@ final class ManualLoad {
             }
             // In a transaction, the update may follow the put, as it does with JPA.
             boolean inTransaction = TransactionSynchronizationManager.isActualTransactionActive();
+            // Non-null only during a migration, while Spring's ordinary cache still serves reads.
             Cache ordinary = resolver.ordinaryCache();
             if (ordinary != null && !inTransaction) {
                 cache.evict(key);
@@ -186,8 +196,8 @@ final class ManualLoad {
         }
 
         /**
-         * Whether the cache has this value or none, once the caller with the claim has finished. An eviction is then needless, and would keep a
-         * key with many readers from ever being filled.
+         * For a load without the claim: waits for the claim's holder, and returns whether the cache then has this value or none. If so, the
+         * put need not evict. Always evicting would keep a key with many concurrent readers from ever staying cached.
          */
         private boolean isAbsentOrEqual(ResolvedKey key, @Nullable Object value) {
             try (Lookup<Object> lookup =

@@ -15,7 +15,10 @@ import org.jspecify.annotations.Nullable;
  */
 record NonJdbcSource(CachedDatabase caches) implements ValueSource {
 
-    /** Never used: caches that are soon-equal need no connection, and methods of the application load their values. */
+    /**
+     * A placeholder for {@link CachedDatabase}, which requires a DataSource. It is never called: without a database, caches are only
+     * evicted after commits, and the application's methods load the values.
+     */
     static final DataSource NO_DATA_SOURCE = (DataSource) Proxy.newProxyInstance(
             NonJdbcSource.class.getClassLoader(), new Class<?>[] {DataSource.class}, (proxy, method, arguments) -> {
                 throw new SQLFeatureNotSupportedException("This application has no DataSource");

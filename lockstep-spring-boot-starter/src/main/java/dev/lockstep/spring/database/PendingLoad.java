@@ -13,11 +13,19 @@ import org.slf4j.LoggerFactory;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * A cache miss whose value a method of the application is loading. It observes the method's connections and transactions, and caches the
- * value only if that is committed data from the primary, no older than the lookup.
+ * A cache miss whose value an application method is loading. This class observes the method's connections and transactions, to cache the
+ * value only if it is committed data from the primary, read after the cache lookup. Not thread-safe.
  *
- * <p>The lookup may hold the key's <em>claim</em>, the exclusive right to fill it. An <em>unwatched</em> connection is one whose statements
- * are not reported to this load. Not thread-safe.
+ * <ol>
+ *   <li>Before the method, {@link #checkTransaction} rejects a transaction that may have writes or an old snapshot.
+ *   <li>During the method, the {@code on...} callbacks <em>check</em> each connection on commit or close: they query which server it leads
+ *       to, and whether it saw the latest committed data.
+ *   <li>After the method, {@link #needsAnotherRun} checks the remaining connections and decides.
+ *   <li>{@link #complete} stores the value if the lookup holds the key's <em>claim</em>, the exclusive right to fill it.
+ * </ol>
+ *
+ * <p>A <em>bound</em> connection is one that Spring has bound to the thread. An <em>unwatched</em> connection has no proxy that reports its
+ * statements to this load. With the setting {@code strict}, only loads that were observed, in the default schema, are cached.
  */
 final class PendingLoad {
 
@@ -26,18 +34,22 @@ final class PendingLoad {
     final DatabaseCache cache;
     final ResolvedKey key;
     private final Lookup<Object> lookup;
+    /** The cache's database, which runs the checks on this thread's connections. */
     final ValueSource source;
+    /** Accumulates which servers have answered, in its {@code check}, and decides on retries. */
     final LoadConnections connections;
+    /** The holder of the connection that was bound at the lookup; null if there was none. */
     private final @Nullable Object boundAtLookup;
     /** Whether the thread had a bound connection before the lookup, which may have an older snapshot. */
-    private final boolean predatesLookup;
+    private final boolean hadBoundConnection;
 
     private final boolean requiresNew;
-    private final Set<Connection> uncheckedConnections = Collections.newSetFromMap(new IdentityHashMap<>(2));
+    private final Set<Connection> connectionsToCheck = Collections.newSetFromMap(new IdentityHashMap<>(2));
+    /** The unwatched connections that the thread held at the lookup, which the method may use unnoticed. */
     private final List<Connection> unwatchedConnections;
 
     /** The connections that were in a transaction when the load got them. */
-    private final Set<Connection> enlisted = Collections.newSetFromMap(new IdentityHashMap<>(2));
+    private final Set<Connection> enlistedConnections = Collections.newSetFromMap(new IdentityHashMap<>(2));
 
     private boolean usedUnwatched;
     private volatile boolean isQuerying;
@@ -45,7 +57,7 @@ final class PendingLoad {
     private boolean anyConnectionChecked;
     private boolean ownTransactionCommitted;
     /** Set once anything suggests that the value may be stale or uncommitted. */
-    private boolean tainted;
+    private boolean mayBeStale;
 
     /** Null until the method's last run has ended. */
     private @Nullable Boolean cacheable;
@@ -61,7 +73,7 @@ final class PendingLoad {
         this.lookup = lookup;
         this.source = source;
         boundAtLookup = source.boundConnection();
-        predatesLookup = boundAtLookup != null;
+        hadBoundConnection = boundAtLookup != null;
         this.requiresNew = requiresNew;
         connections = new LoadConnections(cache, source, requiresNew);
         unwatchedConnections = isInTransaction() ? List.of() : source.unwatchedConnections();
@@ -73,47 +85,58 @@ final class PendingLoad {
 
     /** Checks the caller's transaction before the load. Returns false if the value will certainly not be cached. */
     boolean checkTransaction() {
-        boolean usesCallersConnection = predatesLookup && !requiresNew;
+        boolean usesCallersConnection = hadBoundConnection && !requiresNew;
+        // A transaction that has run no statement yet has no snapshot, and so is safe. markIfIdle tests and records
+        // that.
         if (usesCallersConnection && source.markIfIdle(connections.check, cache.group.settings.strict())) {
             return true;
         }
+        // True: the connection predates the lookup. An external transaction is one that Spring does not manage.
         return (!usesCallersConnection || source.mayCacheFromBound(connections.check, true))
                 && !source.isInStaleExternalTransaction();
     }
 
-    /** Records a statement's connection. That of a transaction is checked at its commit or the method's end. */
+    /**
+     * Called before each statement. A connection in a Spring transaction is checked at the commit or the method's end; any other when it is
+     * closed.
+     *
+     * @param isEnlisted whether the connection was already in a transaction when the DataSource returned it
+     */
     void onStatement(ValueSource statementSource, Connection connection, boolean isEnlisted) {
         if (statementSource == source) {
             queryCount.incrementAndGet();
             isQuerying = true;
-            if (isEnlisted && enlisted.add(connection) && hasClaim()) {
+            if (isEnlisted && enlistedConnections.add(connection) && hasClaim()) {
                 connections.check.markIfIdle(connection);
             }
             connections.prepare(connection);
-            tainted |= cache.group.settings.strict() && !source.isDefaultSchema(connection);
+            mayBeStale |= cache.group.settings.strict() && !source.isDefaultSchema(connection);
 
             if (isEnlisted || !isInTransaction()) {
-                uncheckedConnections.add(connection);
+                connectionsToCheck.add(connection);
             }
         }
     }
 
     /** Records a connection that the load takes beside that of its transaction. */
-    void addUncheckedConnection(Connection other) {
-        uncheckedConnections.add(other);
+    void addConnectionToCheck(Connection other) {
+        connectionsToCheck.add(other);
     }
 
     /** Records a connection whose statements cannot be seen. */
     void onUnwatchedConnection() {
         usedUnwatched = true;
-        tainted |= cache.group.settings.strict();
+        mayBeStale |= cache.group.settings.strict();
     }
 
-    /** The locks of a never-older cache do not cover another database. A soon-equal cache needs none. */
+    /**
+     * Records that the load used another database. A never-older (strongly consistent) cache detects concurrent writers by their locks in
+     * its own database only, so it cannot cache this value.
+     */
     void onOtherDatabase() {
         onUnwatchedConnection();
         if (cache.isNeverOlder()) {
-            tainted = true;
+            mayBeStale = true;
             if (cache.group.shouldLog("other database")) {
                 log.warn(
                         "A value of the cache {} is not cached, since its load used another database than the cache's."
@@ -134,7 +157,10 @@ final class PendingLoad {
         return isQuerying;
     }
 
-    /** Whether the value of the application's own put counts as loaded, and as committed. */
+    /**
+     * Whether the application's explicit {@code Cache.put} may store its value. That requires an observed query and no unwatched
+     * connection, unless {@code fill-on-put=any-load} is set.
+     */
     boolean mayFillOnPut() {
         if ((queryCount() == 0 || usedUnwatched) && !cache.group.fillsOnPutAfterAnyLoad()) {
             return false;
@@ -160,26 +186,27 @@ final class PendingLoad {
     /** Checks which server answered the method, just before this connection goes back to its pool. */
     void onConnectionClosing(Connection connection) {
         isQuerying = false;
-        if (uncheckedConnections.remove(connection)) {
+        if (connectionsToCheck.remove(connection)) {
             anyConnectionChecked = true;
-            tainted |= !source.mayCacheFrom(connections.check, connection, enlisted.contains(connection));
+            mayBeStale |= !source.mayCacheFrom(connections.check, connection, enlistedConnections.contains(connection));
         }
         connections.release(connection);
     }
 
-    /** A transaction that began after the lookup is about to commit on this thread: the value may come from there. */
+    /** Checks a transaction that is about to commit on this thread during the load, since the value may have been read in it. */
     void onCommit() {
         boolean isOwnTransaction = requiresNew && source.boundConnection() != boundAtLookup;
         ownTransactionCommitted |= isOwnTransaction;
         anyConnectionChecked = true;
-        // The writers' locks do not cover a transaction in another database, or on a replica.
-        tainted |= (requiresNew && !isOwnTransaction)
-                || !source.mayCacheFromBound(connections.check, predatesLookup && !isOwnTransaction);
+        // A REQUIRES_NEW transaction that has bound no new connection of this database ran elsewhere, and cannot be
+        // checked.
+        mayBeStale |= (requiresNew && !isOwnTransaction)
+                || !source.mayCacheFromBound(connections.check, hadBoundConnection && !isOwnTransaction);
     }
 
     /** A transaction was rolled back meanwhile, and what it had written may be in the value. */
     void onRollback() {
-        tainted = true;
+        mayBeStale = true;
     }
 
     /** Checks the connections of a finished run, and returns whether the method must run again. */
@@ -196,49 +223,59 @@ final class PendingLoad {
     void restart() {
         connections.restart();
         cacheable = null;
-        uncheckedConnections.clear();
-        enlisted.clear();
+        connectionsToCheck.clear();
+        enlistedConnections.clear();
         anyConnectionChecked = false;
         ownTransactionCommitted = false;
-        tainted = false;
+        mayBeStale = false;
     }
 
-    /** The method has returned on the thread that called it. */
+    /**
+     * Caches the value if allowed, after the method has returned on the calling thread. {@code synchronizedLoad} stands for {@code sync =
+     * true}.
+     */
     void complete(@Nullable Object value, boolean synchronizedLoad) {
         finish(value, synchronizedLoad, cacheable == null ? checkCacheable() : cacheable);
     }
 
     /** Checks every connection, even after one has failed, since the results also decide whether the caller may get the value. */
     private boolean checkCacheable() {
-        List.copyOf(uncheckedConnections).forEach(this::onConnectionClosing);
+        List.copyOf(connectionsToCheck).forEach(this::onConnectionClosing);
         boolean passed = requiresNew ? ownTransactionCommitted : checkCallersContext();
         for (Connection held : unwatchedConnections) {
-            passed &= enlisted.contains(held) || checkUnwatched(held);
+            passed &= enlistedConnections.contains(held) || checkUnwatched(held);
         }
-        return passed && !tainted;
+        return passed && !mayBeStale;
     }
 
     /**
-     * A connection that predates the load may have answered it, such as that of a request's EntityManager. If the load used another one,
-     * this one is rarely queried, since it may be streaming a long result.
+     * Checks an unwatched connection, such as that of a request's EntityManager. If no other connection was checked, this one presumably
+     * answered the load. Otherwise avoid querying it, since it may be streaming a long result, and require that no connection is suspected
+     * of leading to a replica.
      */
     private boolean checkUnwatched(Connection held) {
         if (!anyConnectionChecked) {
             return source.mayCacheFrom(connections.check, held, OpenConnections.isInTransaction(held));
         }
         connections.checkIfUnverified(held);
+        // mayKeepWhatWasReadByAnyConnection() is false after any recent sign that reads reach a replica.
         return !source.hasOtherServers() && source.caches().mayKeepWhatWasReadByAnyConnection();
     }
 
+    /**
+     * Decides for a method without REQUIRES_NEW. There are three cases: a connection is bound, and is checked now; the load's connections
+     * were checked already; or no query was observed at all.
+     */
     private boolean checkCallersContext() {
-        boolean held = predatesLookup || (source.supportsServerCheck() && source.boundConnection() != null);
-        if (held) {
-            return source.mayCacheFromBound(connections.check, predatesLookup);
+        boolean hasBoundConnection =
+                hadBoundConnection || (source.supportsServerCheck() && source.boundConnection() != null);
+        if (hasBoundConnection) {
+            return source.mayCacheFromBound(connections.check, hadBoundConnection);
         }
         if (anyConnectionChecked) {
             return !(cache.group.settings.strict() && source.isInUnrelatedTransaction());
         }
-        return !tainted
+        return !mayBeStale
                 && !source.isInUnrelatedTransaction()
                 && (unwatchedConnections.isEmpty()
                         ? mayCacheUnobservedLoad()
@@ -260,8 +297,14 @@ final class PendingLoad {
 
     /** The method has finished on another thread, whose transactions were not watched. */
     void completeAsync(@Nullable Object value) {
-        boolean isRefused = predatesLookup && !requiresNew && Boolean.FALSE.equals(cacheable);
-        finish(value, false, !tainted && !isRefused && !source.routesReadsToReplicas() && mayCacheUnobservedLoad());
+        boolean callersTransactionFailedCheck = hadBoundConnection && !requiresNew && Boolean.FALSE.equals(cacheable);
+        finish(
+                value,
+                false,
+                !mayBeStale
+                        && !callersTransactionFailedCheck
+                        && !source.routesReadsToReplicas()
+                        && mayCacheUnobservedLoad());
     }
 
     private void finish(@Nullable Object value, boolean synchronizedLoad, boolean shouldCache) {

@@ -8,8 +8,8 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * Repeats evictions after a transaction that Spring does not manage, if no lock protects them until its commit. JDBC reports no commits,
- * so this polls until the transaction's connection is closed. Thread-safe.
+ * Repeats cache evictions after a transaction that Spring does not manage, since readers may cache the old value again before its commit.
+ * JDBC reports no commits, so this polls until the transaction's connection is closed. Thread-safe.
  */
 final class RepeatedEvictions implements AutoCloseable {
 
@@ -41,6 +41,7 @@ final class RepeatedEvictions implements AutoCloseable {
             }
         }
         if (due != null) {
+            // Runs the evictions, since the transaction may have committed.
             due.afterCompletion(TransactionSynchronization.STATUS_UNKNOWN);
         }
     }

@@ -11,7 +11,7 @@ import dev.lockstep.readthrough.Namespace;
  */
 record ResolvedKey(Namespace namespace, Object original, String text) {
 
-    /** The key as {@code ReadThrough} gets it. */
+    /** The key to pass to the underlying cache: the text, plus the original's structure if different keys could have the same text. */
     Object structured() {
         return StructuredKey.of(original, text);
     }

@@ -56,6 +56,7 @@ final class SpringCacheFormat extends RedisCache implements ValueCodec<Object>, 
         if (probe == null) {
             return false;
         }
+        // Null means that the writer does not read by a plain GET.
         if (probe.redisKey(serializeCacheKey(prefix())) == null) {
             return true;
         }
@@ -76,11 +77,12 @@ final class SpringCacheFormat extends RedisCache implements ValueCodec<Object>, 
         return probe != null && textOf(key).contains("*");
     }
 
-    boolean hasSameEncoding(@Nullable Object one, @Nullable Object other) {
-        if (one == null || other == null) {
-            return one == other;
+    /** Compares a value from the cache with a newly loaded one, which first goes through the same serialization round trip. */
+    boolean hasSameEncoding(@Nullable Object cached, @Nullable Object loaded) {
+        if (cached == null || loaded == null) {
+            return cached == loaded;
         }
-        return Arrays.equals(encode(one), encode(decode(encode(other))));
+        return Arrays.equals(encode(cached), encode(decode(encode(loaded))));
     }
 
     Duration expiryOf(Object key, @Nullable Object value, boolean synchronizedLoad) {
@@ -89,7 +91,10 @@ final class SpringCacheFormat extends RedisCache implements ValueCodec<Object>, 
         return expiry.isZero() || expiry.compareTo(MAX_EXPIRY) > 0 ? MAX_EXPIRY : expiry;
     }
 
-    /** Does not call an application's function, which may need a real key, a value or a tenant. */
+    /**
+     * The configured TTL if it is fixed; otherwise the maximum. Does not call a custom TTL function, which may need a real key, a value or
+     * a tenant.
+     */
     Duration maxExpiry() {
         boolean fixed = RedisCacheWriter.TtlFunction.persistent()
                 .getClass()
@@ -106,6 +111,7 @@ final class SpringCacheFormat extends RedisCache implements ValueCodec<Object>, 
     private record PlainEviction(RedisCache cache, ByteBuffer redisKey, boolean isPattern) implements Runnable {
         @Override
         public void run() {
+            // This cache always operates on redisKey, and ignores the key that it is given.
             Cache pinned = new PinnedKeyCache(cache, ByteUtils.getBytes(redisKey));
             if (isPattern) {
                 pinned.clear();

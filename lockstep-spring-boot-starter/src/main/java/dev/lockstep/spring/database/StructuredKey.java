@@ -42,7 +42,7 @@ record StructuredKey(Supplier<String> text, @Nullable Object original) {
                 || key instanceof Enum;
     }
 
-    /** Whether equal keys may have other texts: Spring writes the members of these in the order in which they come. */
+    /** Whether equal keys may have different texts, because Spring prints sets and maps in iteration order. */
     static boolean hasUnstableText(Object key) {
         return (key instanceof Set<?> set && set.size() > 1) || (key instanceof Map<?, ?> map && map.size() > 1);
     }

@@ -15,10 +15,11 @@ import org.slf4j.LoggerFactory;
 import org.springframework.util.PatternMatchUtils;
 
 /**
- * Evicts from a database cache when the application uses a RedisTemplate to delete the key that Spring's ordinary cache would have, such as
- * {@code prices::17}. The database cache stores its entries under other keys.
+ * Translates an application's direct Redis deletions into evictions from a database cache (a Spring cache that is kept consistent with a
+ * database). The application may use a RedisTemplate to delete Spring's usual key, such as {@code prices::17}, but the database cache
+ * stores its entries under other keys.
  *
- * <p>Searching for such keys evicts too: the application finds none, so it would skip the deletion.
+ * <p>Looking for such keys (KEYS, SCAN, EXISTS) evicts too: the application finds none, so it would skip the deletion.
  */
 final class TemplateDeletions implements KeyCommandListener {
 
@@ -32,6 +33,7 @@ final class TemplateDeletions implements KeyCommandListener {
 
     TemplateDeletions(Collection<CacheGroup> groups, ExtendedManagers managers) {
         for (CacheGroup group : groups) {
+            // Null if the cache has no fixed prefix, or uses the same keys as Spring.
             String prefix = group.rootResolver().distinctSpringPrefix();
             if (prefix != null) {
                 springPrefixByCache.put(new DatabaseCache(group, managers.define(group.rootName())), prefix);
@@ -78,7 +80,10 @@ final class TemplateDeletions implements KeyCommandListener {
         });
     }
 
-    /** A pattern without Spring's separator, such as {@code prices*}, finds the database cache's own keys. */
+    /**
+     * Whether the pattern searches for Spring's keys under this prefix. A pattern without Spring's separator, such as {@code prices*}, does
+     * not count, since it finds the database cache's own keys too.
+     */
     static boolean searchesUnder(String prefix, String pattern) {
         String glob = pattern.replaceAll("\\?|\\[[^]]*]", "*");
         for (int separator = glob.indexOf("::"); separator >= 0; separator = glob.indexOf("::", separator + 1)) {

@@ -14,8 +14,9 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Collects the cache evictions of the current transaction. {@link CommitHook} applies them together just before the commit; the rest follow
- * after it. Spring keeps this object with the transaction, even while that is suspended.
+ * Collects the cache evictions of the current transaction. For never-older (strongly consistent) caches, {@link CommitHook} applies them
+ * just before the commit. For soon-equal (eventually consistent) caches they follow after it. Spring keeps this object with the
+ * transaction, even while that is suspended.
  */
 final class TransactionChanges implements TransactionSynchronization {
 
@@ -64,7 +65,7 @@ final class TransactionChanges implements TransactionSynchronization {
         preparedSources.remove(source);
     }
 
-    /** Blocks the commit since a cache could not take a change, even if the caller catches the failure. */
+    /** Makes the commit fail because an eviction could not be registered, even if the caller catches that exception. */
     void failCommit(RuntimeException cause) {
         commitFailure = cause;
     }
@@ -93,6 +94,7 @@ final class TransactionChanges implements TransactionSynchronization {
         }
         changesBySource.forEach((source, changes) -> {
             try {
+                // afterCommit() evicts only from soon-equal caches; committed() evicts from all.
                 if (preparedSources.contains(source)) {
                     changes.afterCommit();
                 } else {

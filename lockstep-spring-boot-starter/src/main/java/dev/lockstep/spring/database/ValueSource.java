@@ -11,12 +11,15 @@ import org.jspecify.annotations.Nullable;
 /**
  * The database behind some caches, in the context of the calling thread's connections and transactions. It decides whether a loaded value
  * may be cached, and applies evictions before a commit.
+ *
+ * <p>A value may be cached if it is committed data that the primary returned after the cache lookup. A {@link PrimaryCheck} accumulates
+ * which servers have answered one load.
  */
 interface ValueSource extends AutoCloseable {
 
     CachedDatabase caches();
 
-    /** Creates the tables that never-older needs, or what is missing of them. */
+    /** Creates any missing Lockstep tables, which strongly consistent (never-older) caches need. */
     void createTables() throws SQLException;
 
     /** The holder of the connection that Spring has bound to this thread, which a load may use; null if there is none. */
@@ -36,7 +39,7 @@ interface ValueSource extends AutoCloseable {
     /** Whether the next load on this thread can see exactly what is committed now. Sends no query. */
     boolean readsLatestCommitted();
 
-    /** As {@link #readsLatestCommitted}, for a transaction that seems to have run no statement yet. This connects a lazy connection. */
+    /** Whether the current transaction appears to have run no statement yet, and so has no snapshot. This connects a lazy connection. */
     default boolean isInIdleTransaction() {
         return false;
     }
@@ -80,7 +83,10 @@ interface ValueSource extends AutoCloseable {
         return false;
     }
 
-    /** Whether the database can say which server answers. A cache that is soon-equal also works beside those that cannot. */
+    /**
+     * Whether Lockstep supports this database product, and so can query which server answers. Eventually consistent (soon-equal) caches
+     * also work without that.
+     */
     boolean supportsServerCheck();
 
     /** Whether the application may choose another server for a connection. */

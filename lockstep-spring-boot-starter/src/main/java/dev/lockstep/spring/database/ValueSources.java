@@ -17,7 +17,10 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.transaction.jta.JtaTransactionManager;
 import org.springframework.util.ClassUtils;
 
-/** The databases of an application, each of which is opened once for all of its caches. */
+/**
+ * Opens the databases behind an application's caches, once per DataSource. A {@link CacheGroup} is the set of caches that one configured
+ * name or pattern covers.
+ */
 final class ValueSources implements AutoCloseable {
 
     static final String BEAN = "lockstepDatabaseCaches";
@@ -25,6 +28,7 @@ final class ValueSources implements AutoCloseable {
     private final ConfigurableListableBeanFactory beans;
     private final Follow followSettings;
     private final ExtendedManagers managers;
+    /** Keyed by DataSource. The source of an application without a DataSource has {@code this} as its key. */
     private final Map<Object, ValueSource> openSources = new HashMap<>();
     /** Kept across failed attempts to reach a database, since each instance remembers that its startup check of Redis has passed. */
     private final Map<DataSource, CachedDatabase> cachedDatabases = new HashMap<>();
@@ -63,6 +67,7 @@ final class ValueSources implements AutoCloseable {
                     "The cache " + group.pattern + " was used after its application was closed");
         }
         String[] beanNames = dataSourceNames();
+        // Soon-equal (eventually consistent) caches need neither a database nor Redis's replication IDs.
         if (beanNames.length == 0 && level == Level.SOON_EQUAL) {
             ValueSource nonJdbc = openSources.get(this);
             if (nonJdbc == null) {
@@ -88,7 +93,7 @@ final class ValueSources implements AutoCloseable {
         if (valueSource == null) {
             valueSource = new JdbcSource(dataSource, cachedDatabase, hasJta());
             openSources.put(dataSource, valueSource);
-            beans.registerDependentBean(name, BEAN); // so that its connections are given back in time
+            beans.registerDependentBean(name, BEAN); // so that the caches close before the pool
         }
         if (valueSource.supportsServerCheck() && valueSource instanceof JdbcSource jdbc) {
             beans.getBeanProvider(DataSourceWatcher.class).ifAvailable(watch -> watch.add(jdbc));

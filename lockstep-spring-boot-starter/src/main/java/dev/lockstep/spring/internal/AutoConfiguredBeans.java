@@ -2,7 +2,10 @@ package dev.lockstep.spring.internal;
 
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 
-/** Tells Spring Boot's beans from the application's. Only the former can be replaced: the application may still refer to its own. */
+/**
+ * Recognizes the beans that Spring Boot's auto-configuration defines. Only these can be replaced safely, since an application may hold
+ * direct references to its own beans.
+ */
 public final class AutoConfiguredBeans {
 
     private AutoConfiguredBeans() {}

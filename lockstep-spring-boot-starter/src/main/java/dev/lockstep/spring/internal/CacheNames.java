@@ -8,12 +8,16 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.util.PatternMatchUtils;
 
-/** The cache names and patterns under one group of properties, such as {@code lockstep.near-cache}. */
+/** Matches cache names against the names and patterns configured under one property prefix, such as {@code lockstep.near-cache}. */
 public final class CacheNames {
 
-    /** Many cache managers read an expiry from a name such as {@code user#30m}, which then has the keys of {@code user}. */
+    /**
+     * The options in a cache name, such as {@code #30m} in {@code user#30m}. Many custom cache managers parse them as a TTL and strip them,
+     * so both {@code user#30m} and {@code user} name the same cache.
+     */
     private static final Pattern OPTIONS = Pattern.compile("#[^:]*");
 
+    /** A leading {@code *:} or trailing {@code :*} in a pattern, which a matching name may omit. */
     private static final Pattern OPTIONAL_SEGMENT = Pattern.compile("^\\*:+|:+\\*$");
 
     /** The most specific first. */
@@ -48,7 +52,11 @@ public final class CacheNames {
         return null;
     }
 
-    /** The name or pattern that applies to the caches of another group's pattern as a whole. */
+    /**
+     * Like {@link #match}, but for a pattern configured under another prefix; for example, finds the near-cache setting for
+     * {@code lockstep.cache.[role:*]}. If nothing covers the pattern's text, tries its literal part, so that a setting for {@code role}
+     * applies too.
+     */
     public @Nullable String matchPattern(String pattern, boolean ignoreOptions) {
         String match = match(pattern, ignoreOptions);
         return match != null ? match : match(stem(pattern), ignoreOptions);
@@ -62,7 +70,7 @@ public final class CacheNames {
         return OPTIONS.matcher(name).replaceAll("");
     }
 
-    /** The longest literal part of a pattern. */
+    /** The longest literal part of a pattern, such as {@code role} for {@code role:*}. */
     public static String stem(String pattern) {
         return Stream.of(pattern.split(":*\\*:*", -1))
                 .max(Comparator.comparingInt(String::length))

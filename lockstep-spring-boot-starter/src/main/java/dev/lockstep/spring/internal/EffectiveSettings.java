@@ -14,7 +14,7 @@ public interface EffectiveSettings {
     /** The reason for each property that is set and has no effect. */
     Map<String, String> ineffectiveProperties();
 
-    /** Current state, which only health shows. It cannot make that DOWN. */
+    /** Runtime state to show in the health details only. It does not affect the health status. */
     default Map<String, String> healthDetails() {
         return Map.of();
     }

@@ -13,11 +13,14 @@ import org.springframework.cache.interceptor.CacheOperation;
  */
 public interface ExtendedManagers {
 
-    /** Why Lockstep has extended no manager; null if it has. All but {@link #operations} and {@link #managerOf} need one. */
+    /**
+     * Why no manager was extended; null if at least one was. Unless this is null, only {@link #operations} and {@link #managerOf} may be
+     * called.
+     */
     @Nullable
     String inactiveReason();
 
-    /** How a cache of this name would be created. Registers none. */
+    /** Describes the cache that a manager would create for this name, without registering it. */
     CacheDefinition define(String name);
 
     /** The client of the default manager. */

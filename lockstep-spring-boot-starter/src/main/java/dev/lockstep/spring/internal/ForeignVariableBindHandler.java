@@ -30,7 +30,7 @@ public final class ForeignVariableBindHandler extends AbstractBindHandler {
     /** In a properties file, all that follows an unescaped colon becomes the value. */
     private static final Pattern REST_OF_NAME = Pattern.compile("[^\\[=]*\\.[^=]+=.*");
 
-    /** The starter binds its settings several times. */
+    /** Avoids repeated warnings, since the starter binds its settings several times. */
     private static final Set<ConfigurationPropertyName> WARNED = ConcurrentHashMap.newKeySet();
 
     public ForeignVariableBindHandler(BindHandler next) {
@@ -41,7 +41,8 @@ public final class ForeignVariableBindHandler extends AbstractBindHandler {
     public @Nullable Object onFailure(
             ConfigurationPropertyName name, Bindable<?> target, BindContext context, Exception error) throws Exception {
         ConfigurationPropertySource source = sourceOf(name, context);
-        // A setting with a wrong value has a converter, and fails in another way.
+        // Handle only a scalar given for a group of lockstep settings, for which no converter exists. An invalid value
+        // of a single setting fails with another exception.
         if (source == null
                 || !(error instanceof ConverterNotFoundException)
                 || !(ROOT.equals(name) || ROOT.isAncestorOf(name))) {

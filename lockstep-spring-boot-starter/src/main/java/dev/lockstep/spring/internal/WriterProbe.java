@@ -35,7 +35,7 @@ public record WriterProbe(RedisCacheWriter writer, RedisConnectionFactory factor
         return stub.key;
     }
 
-    /** What the writer returns if Redis has this value; null if it goes on with another command. */
+    /** What the writer returns if Redis holds this value; null if the writer sends a further command, which aborts the probe. */
     public byte @Nullable [] decode(byte[] key, byte[] stored) {
         return get(key, new Stub(factory, stored));
     }
@@ -62,7 +62,7 @@ public record WriterProbe(RedisCacheWriter writer, RedisConnectionFactory factor
         }
     }
 
-    /** An error, so that the writer neither counts a miss nor handles a failure. */
+    /** Ends a probe. It is an Error so that the writer neither counts a miss nor catches it as a failure. */
     private static final class Abort extends Error {
         private static final long serialVersionUID = 1;
 

@@ -29,7 +29,7 @@ final class BatchExecutor {
      */
     BatchExecutor(ExecutorService threads, RoundTripTime roundTripTime, int shards) {
         this.threads = threads;
-        this.maxConcurrent = ReadAhead.batches(
+        this.maxConcurrent = ReadAhead.maxConcurrentBatches(
                 roundTripTime,
                 Math.min(shards, Runtime.getRuntime().availableProcessors()),
                 Runtime.getRuntime().maxMemory());

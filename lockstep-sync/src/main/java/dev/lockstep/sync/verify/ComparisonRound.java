@@ -15,7 +15,7 @@ import java.util.stream.Collectors;
 final class ComparisonRound {
 
     private static final long LARGE_BYTES = 1 << 20;
-    /** A key takes about as long as so many bytes of a value. */
+    /** The fixed cost of comparing a key, expressed as the number of value bytes that take as long. */
     private static final long KEY_COST_BYTES = 1 << 10;
 
     private static final int MAX_REPORTED_KEYS = 3;
@@ -45,7 +45,7 @@ final class ComparisonRound {
         this.keyCount = keyCount;
     }
 
-    /** Takes the source's database and name. */
+    /** Records the result for one key, identified by its database and name at the source. */
     synchronized void add(int database, byte[] key, Both<KeyState> states) {
         readCount++;
         if (KeyState.mayDiffer(states.source(), states.target())) {
@@ -76,7 +76,7 @@ final class ComparisonRound {
         return unequal;
     }
 
-    /** Those that only expire late in the target, with the source's time. */
+    /** The keys whose only difference is a later expiry in the target, each with its expiry at the source. */
     synchronized Map<DatabaseKey, Expiry> lateExpiries() {
         return lateExpiries;
     }

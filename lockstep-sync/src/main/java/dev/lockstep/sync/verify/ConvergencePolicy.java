@@ -16,10 +16,10 @@ final class ConvergencePolicy {
 
     private static final Duration SHORT_ROUND = Duration.ofMillis(10);
 
-    /** What any round with a key takes: the target's changes and databases, and the key's type, size and value. */
+    /** The round trips that any non-empty round needs: for the target's changes and databases, and for a key's type, size and value. */
     private static final int MIN_ROUND_TRIPS = 5;
 
-    /** What a round may take. A large set that grows during its scan is scanned up to three times. */
+    /** The round trips allowed for one round. A large set that grows during its scan is scanned up to three times. */
     private static final int MAX_ROUND_TRIPS = 32;
 
     private static final int MAX_ROUNDS_WITHOUT_PROGRESS = 5;
@@ -35,8 +35,11 @@ final class ConvergencePolicy {
     private int roundsWithoutProgress;
 
     /**
-     * @param roundTripTime of the farther side, as it is known by now
-     * @param mostlyLargeKeys whether those took most of the round. Reading them again would only burden the servers.
+     * Decides the next step. A very short round allows the pause at once. Otherwise rounds continue until they stop getting 10% shorter;
+     * the pause is then allowed if a round is within the maximum.
+     *
+     * @param roundTripTime the higher of the source's and the target's
+     * @param mostlyLargeKeys whether large keys took most of the round, so that more rounds would only load the servers
      */
     Next afterRound(long roundNanos, RoundTripTime roundTripTime, boolean mostlyLargeKeys) {
         maxRound = MAX_ROUND.plusMillis(MAX_ROUND_TRIPS * roundTripTime.millis());
@@ -80,7 +83,7 @@ final class ConvergencePolicy {
                 + ", or add --compare-paused to compare everything while writes are paused";
     }
 
-    /** What to tell a user who stops the writes, and waits for the last round, if it would have given up after this one. */
+    /** The warning that replaces {@link #failureMessage} if the user stops the writes manually. */
     static String warning(ComparisonRound last, Duration took) {
         return "Comparing the last " + last.keyCount() + " changed keys took " + took.toMillis() + " ms. "
                 + describeLargeKeys(last) + "Expect to wait about as long after the writes have stopped.";

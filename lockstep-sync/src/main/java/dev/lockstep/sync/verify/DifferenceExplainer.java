@@ -14,12 +14,15 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.StringJoiner;
 
-/** Describes how a key differs, without showing a value. It reads both sides once more, and a large value twice. */
+/**
+ * Describes for the user how a key differs between source and target, without showing its value. It reads the value again on both sides.
+ */
 final class DifferenceExplainer {
-    /* A value with more elements than fit into memory is read twice. The first reading sums its elements by buckets. The second
-     * compares the elements of the differing buckets one by one. */
+    /* Elements are compared by the hashes of their names (field, member or index) and bodies (value or score). A value whose hashes do not
+     * fit into memory is read twice. The first read computes one digest per hash bucket. The second compares the elements of the differing
+     * buckets one by one. */
 
-    private static final Map<String, String> ELEMENTS =
+    private static final Map<String, String> ELEMENT_NOUN_BY_TYPE =
             Map.of("set", "member", "hash", "field", "zset", "member", "stream", "entry");
 
     private final PairedReader sides;
@@ -28,7 +31,7 @@ final class DifferenceExplainer {
         this.sides = sides;
     }
 
-    /** The findings from the suspect's last states, and from reading its value again. */
+    /** Returns the findings for a key that differs (a suspect), from its last states and from reading its value again. */
     List<Finding> explain(Suspect suspect) throws InterruptedException {
         KeyState source = suspect.states().source();
         KeyState target = suspect.states().target();
@@ -57,10 +60,14 @@ final class DifferenceExplainer {
         if (elementCount(suspect.states().source())
                         + elementCount(suspect.states().target())
                 > ElementSample.MAX_ELEMENTS) {
-            Both<KeyReadState<Buckets>> rough = sides.read(suspect.key(), Buckets::new);
-            buckets = rough.source().elements().differing(rough.target().elements());
+            Both<KeyReadState<Buckets>> bucketDigests = sides.read(suspect.key(), Buckets::new);
+            buckets = bucketDigests
+                    .source()
+                    .elements()
+                    .differing(bucketDigests.target().elements());
         }
         BitSet wanted = buckets;
+        // Captures the hash function's key, which is needed to look up a stream's metadata fields by name.
         HashKey[] hashKey = new HashKey[1];
         Both<KeyReadState<ElementSample>> read = sides.read(suspect.key(), key -> {
             hashKey[0] = key;
@@ -72,6 +79,7 @@ final class DifferenceExplainer {
                 new Both<>(read.source().elementsRead(), read.target().elementsRead());
         List<Finding> findings = new ArrayList<>();
         for (Part part : Part.values()) {
+            // COUNTED and OWNER are auxiliary digests, which would repeat the findings of READ_COUNT and PENDING.
             if (suspect.kinds().contains(part.kind) && part != Part.COUNTED && part != Part.OWNER) {
                 findings.add(new Finding(part.kind, describePart(part, type, lengths, samples, hashKey[0])));
             }
@@ -115,7 +123,7 @@ final class DifferenceExplainer {
                                 ? ""
                                 : ", the first that differs is element " + comparison.firstPosition());
             case "set", "hash", "zset", "stream" ->
-                describeCounts(ELEMENTS.getOrDefault(type, "element"), comparison, isTruncated);
+                describeCounts(ELEMENT_NOUN_BY_TYPE.getOrDefault(type, "element"), comparison, isTruncated);
             default -> "the serialised forms of type " + type + " differ, which may mean nothing";
         };
     }

@@ -54,11 +54,16 @@ final class ElementHasher {
         return bytes;
     }
 
+    /** Passes on the delivery count of the stream's pending entry that was completed last. */
     void setDeliveryCount(long count) {
         sink.setDeliveryCount(count);
     }
 
-    /** Completes the element, and passes it on. */
+    /**
+     * Completes the element, and passes its hashes to the sink.
+     *
+     * @param part the part of the key's content that it belongs to, such as the value or a stream's groups
+     */
     void end(Part part) {
         if (!positioned) {
             name.finish();

@@ -11,9 +11,10 @@ import java.util.Map;
  */
 final class ElementSample implements ElementSink {
 
-    /** A name's hash, or a position. */
+    /** Identifies an element: the 128-bit hash of its field or member, or {@code (0, index)} in a list. */
     record Name(long high, long low) {}
 
+    /** The 128-bit hash of an element's value or score. */
     record Body(long high, long low) {}
 
     /**

@@ -34,7 +34,10 @@ record Expiry(long earliestMillis, long latestMillis) {
                 : earliestMillis <= other.latestMillis && other.earliestMillis <= latestMillis;
     }
 
-    /** Whether it is after the other one by no more than a few moves of a key between nodes may have taken. */
+    /**
+     * Whether this expiry is later than the other, but by so little that MIGRATE may be the cause. MIGRATE sends a relative TTL, so each
+     * move of a key delays its expiry.
+     */
     boolean isSlightlyAfter(Expiry other) {
         return !other.isNever()
                 && earliestMillis > other.latestMillis

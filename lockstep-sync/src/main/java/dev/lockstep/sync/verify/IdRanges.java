@@ -10,18 +10,18 @@ import org.jspecify.annotations.Nullable;
  * Not thread-safe.
  */
 final class IdRanges {
-    /* A page begins where the one before has ended, which only its reply tells. But ranges that do not overlap can be read side by side.
-     * So after the first page the rest is cut into ranges of about a page, and a range that fills a page is continued, or cut again. All bounds
-     * are inclusive, since Redis before 6.2 knows no other. */
+    /* Sequential paging costs one round trip per page, since a page starts after the last ID of the previous reply. Disjoint ranges can be
+     * pipelined instead. So after the first page, the remaining IDs are split into ranges of about one page. If a range returns a full
+     * page, its remainder becomes a new unread range. All bounds are inclusive, since Redis before 6.2 has no exclusive bounds. */
 
     private static final int SEQUENCE_BITS = 64;
     private static final BigInteger HIGHEST =
             BigInteger.ONE.shiftLeft(2 * SEQUENCE_BITS).subtract(BigInteger.ONE);
 
     /**
-     * The IDs from one to another, each as a number of 128 bits.
+     * An inclusive range of stream IDs. An ID is a 128-bit number: the milliseconds, then the sequence.
      *
-     * @param pageWidth how far the IDs of the page before it lay apart; 0 if there was none
+     * @param pageWidth the last ID minus the first ID of the preceding page; 0 if there was none
      */
     record Range(BigInteger from, BigInteger to, BigInteger pageWidth) {
 
@@ -36,14 +36,14 @@ final class IdRanges {
 
     private final List<Range> unreadRanges =
             new ArrayList<>(List.of(new Range(BigInteger.ZERO, HIGHEST, BigInteger.ZERO)));
-    private @Nullable String newest;
+    private @Nullable String highestExpectedId;
 
     /** Notes the highest ID that is expected. Higher ones are read too, but their range is not cut. */
     void expectUpTo(String id) {
-        newest = id;
+        highestExpectedId = id;
     }
 
-    /** Notes that a range has filled a page, with the IDs from the first to the last. */
+    /** Records that a range has returned a full page, with these first and last IDs, so that its remainder is still unread. */
     void continueAfter(Range range, String first, String last) {
         BigInteger end = parseId(last);
         if (end.compareTo(range.to()) < 0) {
@@ -52,27 +52,28 @@ final class IdRanges {
     }
 
     /**
-     * The ranges to ask for, a page of each; none if all is read.
+     * Removes and returns the next ranges to request, one page each; empty if everything was read.
      *
-     * @param pagesLeft about how many pages are unread
-     * @param maxRanges how many ranges may be asked for
+     * @param pagesLeft the estimated number of unread pages
+     * @param maxRanges the maximum number of ranges to return
      */
     List<Range> take(long pagesLeft, int maxRanges) {
-        List<Range> first = unreadRanges.subList(0, Math.min(maxRanges, unreadRanges.size()));
+        List<Range> nextRanges = unreadRanges.subList(0, Math.min(maxRanges, unreadRanges.size()));
         // Ranges of half a page seldom need another round.
-        int pieces = (int) Math.max(1, Math.min(maxRanges, 2 * pagesLeft) / Math.max(1, first.size()));
+        int pieces = (int) Math.max(1, Math.min(maxRanges, 2 * pagesLeft) / Math.max(1, nextRanges.size()));
         List<Range> taken = new ArrayList<>();
-        first.forEach(range -> split(range, pieces, taken));
-        first.clear();
+        nextRanges.forEach(range -> split(range, pieces, taken));
+        nextRanges.clear();
         return taken;
     }
 
     private void split(Range range, int pieces, List<Range> into) {
         BigInteger from = range.from();
-        if (pieces > 1 && newest != null) {
-            // If the IDs have a long gap, equal pieces would all but one lie in it.
+        if (pieces > 1 && highestExpectedId != null) {
+            // The width is capped at that of the previous page. Otherwise, if the IDs have a long gap, almost all
+            // pieces would be empty.
             BigInteger width = range.to()
-                    .min(parseId(newest))
+                    .min(parseId(highestExpectedId))
                     .subtract(from)
                     .divide(BigInteger.valueOf(pieces))
                     .min(range.pageWidth());

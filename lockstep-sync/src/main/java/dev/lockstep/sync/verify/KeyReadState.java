@@ -20,42 +20,47 @@ final class KeyReadState<E extends ElementSink> {
     private static final Map<String, String> LENGTH_COMMAND_BY_TYPE =
             Map.of("list", "LLEN", "set", "SCARD", "hash", "HLEN", "zset", "ZCARD", "stream", "XLEN");
 
-    /** If a scan may have returned duplicates, the value is scanned again, once for each partition of this size. */
+    /**
+     * If HSCAN or SSCAN may have returned duplicates, the value is scanned again with deduplication. To bound the memory, its elements are
+     * partitioned by hash, with one scan per partition of this size.
+     */
     private static final int ELEMENTS_PER_PARTITION = 200_000;
 
     private final byte[] key;
     private final HashKey hashKey;
-    private final Function<HashKey, E> sinks;
+    private final Function<HashKey, E> sinkFactory;
     private final boolean withValue;
 
     private @Nullable String type;
     /** The reply to PTTL or PEXPIRETIME: -1 for no expiry, -2 for no key. */
     private long expiryReplyMillis;
 
-    private boolean relative;
+    private boolean usesRelativeExpiry;
     private Expiry expires = Expiry.NEVER;
     private long readAtMillis;
 
-    private boolean sized;
+    private boolean sizeRequested;
     private long length;
     private long bytes;
     private @Nullable ContentReader content;
     private E elements;
     private int partition;
+    /** The number of deduplicating scans; 0 until they have begun. */
     private int partitionCount;
-    private boolean unreadable;
 
-    private KeyReadState(byte[] key, HashKey hashKey, Function<HashKey, E> sinks, boolean withValue) {
+    private boolean isTooLarge;
+
+    private KeyReadState(byte[] key, HashKey hashKey, Function<HashKey, E> sinkFactory, boolean withValue) {
         this.key = key;
         this.hashKey = hashKey;
-        this.sinks = sinks;
+        this.sinkFactory = sinkFactory;
         this.withValue = withValue;
-        this.elements = sinks.apply(hashKey);
+        this.elements = sinkFactory.apply(hashKey);
     }
 
-    /** @param sinks makes what takes the elements; asked again when they have to be read again */
-    static <E extends ElementSink> KeyReadState<E> of(byte[] key, HashKey hashKey, Function<HashKey, E> sinks) {
-        return new KeyReadState<>(key, hashKey, sinks, true);
+    /** @param sinkFactory creates the receiver of the elements; called again whenever the value is read again */
+    static <E extends ElementSink> KeyReadState<E> of(byte[] key, HashKey hashKey, Function<HashKey, E> sinkFactory) {
+        return new KeyReadState<>(key, hashKey, sinkFactory, true);
     }
 
     /** Reads only whether there is such a key. */
@@ -65,7 +70,7 @@ final class KeyReadState<E extends ElementSink> {
 
     /** A new reading of the same key. */
     KeyReadState<E> fresh() {
-        return new KeyReadState<>(key, hashKey, sinks, withValue);
+        return new KeyReadState<>(key, hashKey, sinkFactory, withValue);
     }
 
     byte[] key() {
@@ -74,30 +79,33 @@ final class KeyReadState<E extends ElementSink> {
 
     /** The next commands, once the previous ones are answered; empty when everything was read. */
     List<ReadCommand> nextCommands(ServerTraits traits, ReadBudget budget) {
+        // Step 1: type and expiry.
         if (type == null) {
-            relative = !traits.absoluteExpiry();
+            usesRelativeExpiry = !traits.absoluteExpiry();
             ReadCommand ofType = ReadCommand.of((text, depth, index) -> type = ReadConnection.text(text), "TYPE", key);
             return withValue
                     ? List.of(
                             ofType,
                             ReadCommand.of(
                                     onInteger(reply -> expiryReplyMillis = reply),
-                                    relative ? "PTTL" : "PEXPIRETIME",
+                                    usesRelativeExpiry ? "PTTL" : "PEXPIRETIME",
                                     key))
                     : List.of(ofType);
         }
-        if (!withValue || isAbsent() || unreadable) {
+        if (!withValue || isAbsent() || isTooLarge) {
             return List.of();
         }
-        if (!sized) {
-            sized = true;
+        // Step 2: the size, which strings do not need.
+        if (!sizeRequested) {
+            sizeRequested = true;
             if (!type.equals("string")) {
                 return sizeCommands(type);
             }
         }
+        // Step 3: the value, page by page.
         if (content == null) {
             content = newContentReader(type, traits, elements);
-            if (unreadable) {
+            if (isTooLarge) {
                 return List.of();
             }
         }
@@ -105,9 +113,10 @@ final class KeyReadState<E extends ElementSink> {
         if (!commands.isEmpty()) {
             return commands;
         }
+        // Step 4, if needed: the deduplicating scans.
         if (partitionCount == 0 && content.mayHaveDuplicates()) {
             partitionCount = (int) Math.min(Integer.MAX_VALUE, 1 + length / ELEMENTS_PER_PARTITION);
-            elements = sinks.apply(hashKey);
+            elements = sinkFactory.apply(hashKey);
             return readNextPartition(traits, budget);
         }
         if (partition + 1 < partitionCount) {
@@ -146,7 +155,7 @@ final class KeyReadState<E extends ElementSink> {
             case "zset" -> new OrderedContentReader(key, true, size, hasher);
             case "stream" -> new StreamContentReader(key, traits, size, hasher);
             default -> {
-                unreadable = size.bytes() > OpaqueContentReader.MAX_BYTES;
+                isTooLarge = size.bytes() > OpaqueContentReader.MAX_BYTES;
                 yield new OpaqueContentReader(key, size, hasher);
             }
         };
@@ -160,7 +169,7 @@ final class KeyReadState<E extends ElementSink> {
             }
 
             @Override
-            public void onNumber(long number, int depth, int index) {
+            public void number(long number, int depth, int index) {
                 consumer.accept(number);
             }
         };
@@ -174,13 +183,14 @@ final class KeyReadState<E extends ElementSink> {
     /** What the server's clock said in milliseconds, before and after it was asked for the expiry. */
     void setServerTime(long beforeMillis, long afterMillis) {
         readAtMillis = beforeMillis;
-        expires =
-                relative ? Expiry.fromTtl(expiryReplyMillis, beforeMillis, afterMillis) : Expiry.at(expiryReplyMillis);
+        expires = usesRelativeExpiry
+                ? Expiry.fromTtl(expiryReplyMillis, beforeMillis, afterMillis)
+                : Expiry.at(expiryReplyMillis);
     }
 
     /** Whether the expiry is known only as a TTL, which cannot be compared without the server's time. */
     boolean hasRelativeExpiry() {
-        return relative && expiryReplyMillis >= 0;
+        return usesRelativeExpiry && expiryReplyMillis >= 0;
     }
 
     ContentSize size() {
@@ -214,7 +224,7 @@ final class KeyReadState<E extends ElementSink> {
 
     /** False if the key kept changing its type or its node, or is too large to compare. */
     boolean isComplete() {
-        return type != null && !unreadable;
+        return type != null && !isTooLarge;
     }
 
     /** Marks the key as absent, because this side lacks its database. */

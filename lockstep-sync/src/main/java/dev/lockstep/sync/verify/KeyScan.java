@@ -20,8 +20,8 @@ import java.util.stream.Collectors;
  * meanwhile.
  */
 final class KeyScan {
-    /* Each SCAN covers one server. Both miss a key that moves from a server not yet scanned that far to one already scanned. So the
-     * slots that have moved since the beginning, or are moving, are scanned again until a pass sees no move. */
+    /* Each SCAN covers one server, so a key is missed if it migrates from a server that has not returned it yet to a server whose scan has
+     * passed it. Slots that have moved or are moving are therefore scanned again, until a pass sees no move. */
 
     private static final long PAUSE_MILLIS = 250;
 
@@ -59,16 +59,16 @@ final class KeyScan {
         if (!side.hasDatabase(database)) {
             return new BitSet();
         }
-        SideInspector facts = new SideInspector(side);
+        SideInspector inspector = new SideInspector(side);
         BatchExecutor batches =
                 new BatchExecutor(threads, roundTripTime, side.shards().size());
         String[] owners = side.owners();
-        List<String> scanned = facts.shardsWith(wantedSlots);
-        scan(scanned, wantedSlots, batches, work);
+        List<String> scannedShards = inspector.shardsWith(wantedSlots);
+        scan(scannedShards, wantedSlots, batches, work);
         long startNanos = side.nanoClock().getAsLong();
         while (true) {
             String[] currentOwners = side.owners();
-            BitSet moved = facts.movingSlots();
+            BitSet moved = inspector.movingSlots();
             for (int slot = 0; slot < KeySlot.COUNT; slot++) {
                 if (!Objects.equals(owners[slot], currentOwners[slot])) {
                     moved.set(slot);
@@ -77,16 +77,16 @@ final class KeyScan {
             moved.and(wantedSlots);
             if (moved.isEmpty()
                     && wantedSlots.cardinality() < KeySlot.COUNT
-                    && !scanned.containsAll(facts.shardsWith(wantedSlots))) {
-                moved.or(wantedSlots); // the topology does not show yet which of them have moved
+                    && !scannedShards.containsAll(inspector.shardsWith(wantedSlots))) {
+                moved.or(wantedSlots); // an unscanned shard has some of the slots, but which is not known yet
             }
             if (moved.isEmpty() || side.nanoClock().getAsLong() - startNanos > rescanTimeout.toNanos()) {
                 return moved;
             }
             Thread.sleep(PAUSE_MILLIS);
             owners = side.owners();
-            scanned = side.shards();
-            scan(scanned, moved, batches, work);
+            scannedShards = side.shards();
+            scan(scannedShards, moved, batches, work);
         }
     }
 

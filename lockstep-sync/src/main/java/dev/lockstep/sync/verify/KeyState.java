@@ -4,13 +4,13 @@ import java.util.EnumSet;
 import java.util.Set;
 
 /**
- * The state of one key on one side, as read at one moment: its type, its expiry time and a digest of its value.
+ * The state of one key at the source or the target of a comparison: its type, its expiry time and a digest of its value.
  *
- * @param type as the server names it; {@code none} if there is no such key
+ * @param type the reply to TYPE; {@code none} if there is no such key
  * @param content the digest of its value
- * @param readAtMillis what the server's clock said in milliseconds
- * @param isComplete whether it could be read as a whole: false if it kept changing its type or its node meanwhile
- * @param size about how large its value is
+ * @param readAtMillis the server's time at the read
+ * @param isComplete false if the key kept changing during the read, or is too large to compare
+ * @param size the approximate size of its value
  */
 record KeyState(
         String type, Expiry expiry, ValueDigest content, long readAtMillis, boolean isComplete, ContentSize size) {
@@ -66,13 +66,15 @@ record KeyState(
     /** The differences of a stream that even a replica of the source would show. */
     private static Set<Difference.Kind> notReplicated(ValueDigest source, ValueDigest target) {
         EnumSet<Difference.Kind> kinds = EnumSet.noneOf(Difference.Kind.class);
+        // The two sides know entries-read for different groups, so the counts cannot be compared.
         if (!source.sameAs(target, Part.COUNTED)) {
-            kinds.add(Difference.Kind.READ_COUNT); // replicas of a 7.0 server forget it
+            kinds.add(Difference.Kind.READ_COUNT); // replicas of a 7.0 server lose entries-read
         }
         if (source.consumers().hasEachConsumerOf(target.consumers())) {
-            // If a missing consumer has pending entries, PENDING reports them.
+            // The target only lacks consumers. If such a consumer has pending entries, PENDING reports them.
             kinds.add(Difference.Kind.CONSUMER);
         }
+        // The pending entries have the same owners, and only the source's delivery counts may be higher.
         if (source.sameAs(target, Part.OWNER) && source.consumers().hasEachDeliveryOf(target.consumers())) {
             kinds.add(Difference.Kind.PENDING); // a consumer has read its own pending entries again
         }

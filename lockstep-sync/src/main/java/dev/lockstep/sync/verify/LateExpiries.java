@@ -8,15 +8,15 @@ import java.util.Set;
 import java.util.function.Consumer;
 
 /**
- * During the comparison before a cut-over, has the running copy repair keys that differ only because they expire slightly later in the
- * target. One thread at a time may call it.
+ * Finds "late" keys, which differ only by a slightly later expiry in the target, and requests that they be copied again (repaired). Used by
+ * the comparison before the application switches to the target. One thread at a time may call it.
  */
 final class LateExpiries {
-    /* MIGRATE passes on the time that a key has left, so a resharding of the target leaves such keys, and the copy cannot see that. A key
-     * whose TTL is renewed between the readings of the two sides looks the same, but only once. */
+    /* MIGRATE sends a relative TTL, so a resharding of the target delays expiries without the copy noticing. A key whose TTL is renewed
+     * between the reads of the two sides looks late too. So a repair is requested only if a key is late twice with the same source expiry. */
 
     private final Consumer<DatabaseKey> requestRepair;
-    /** When each of them expired at the source, at its last reading. */
+    /** The source's expiry of each key that was late when it was last read. */
     private final Map<DatabaseKey, Expiry> sourceExpiryByKey = new HashMap<>();
 
     private int requestedCount;
@@ -28,7 +28,10 @@ final class LateExpiries {
         this.requestRepair = requestRepair;
     }
 
-    /** @param lateKeys those of the keys that were late, with the source's time */
+    /**
+     * @param keys all keys that were read
+     * @param lateKeys the late keys among them, each with its expiry at the source
+     */
     void onKeysRead(Set<DatabaseKey> keys, Map<DatabaseKey, Expiry> lateKeys) {
         requestedCount = 0;
         lateKeys.forEach((key, expiry) -> {
@@ -48,10 +51,11 @@ final class LateExpiries {
     }
 
     /**
-     * Whether another reading may find fewer of them.
+     * Whether the caller should wait and compare again: either repairs are making progress, or this is the first call and late keys need
+     * their second read.
      *
      * @param nowNanos monotonic nanoseconds
-     * @param progressTimeout how long the copy may take for the next key
+     * @param progressTimeout how long to wait for the number of requested repairs to fall
      */
     boolean shouldWaitForRepairs(long nowNanos, Duration progressTimeout) {
         boolean mayNeedSecondReading = !hasCheckedBefore && !sourceExpiryByKey.isEmpty();

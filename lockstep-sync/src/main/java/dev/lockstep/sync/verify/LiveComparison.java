@@ -28,9 +28,11 @@ import org.jspecify.annotations.Nullable;
  * each changed key again, so that writes are paused only for the last few.
  */
 final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNotifier.Listener {
-    /* Each key that the source's stream or the target reports as changed becomes dirty. A round removes the dirty keys from the set before
-     * it reads them, and adds those again whose sides differ. So a key that is not dirty was found equal after its last reported change.
-     * The copy lags, so a key that differs gets its verdict only while writes are paused. */
+    /* The steps are compareAll (one full scan), converge (rounds until few changed keys are left), and verifyRemaining (the last round,
+     * with writes paused).
+     * A key becomes dirty when the source or the target reports a change of it. A round takes the dirty keys, reads them on both sides, and
+     * marks the keys that differ as dirty again. So a key that is not dirty was found equal after its last reported change. The copy lags,
+     * so a difference is final only while writes are paused. */
 
     private static final long MAX_DIRTY_KEY_BYTES =
             Math.min(256L << 20, Runtime.getRuntime().maxMemory() / 8);
@@ -123,7 +125,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
             return true;
         });
         try {
-            run.compareAll(this::postpone);
+            run.compareAll(this::markDirtyOrAbortScan);
         } catch (SyncException e) {
             if (dirtyKeys.trackingLostReason() == null) {
                 throw e;
@@ -151,20 +153,23 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
         return keys;
     }
 
-    /** Many small keys change while a large one is read. Rounds without the large ones leave few of them for the next whole round. */
+    /**
+     * Runs rounds without the large keys, until a round is less than a quarter smaller than the previous round. This works off the many
+     * small keys that changed while large keys were read.
+     */
     private void convergeSmallKeys() throws InterruptedException {
-        int before = Integer.MAX_VALUE;
+        int previousKeyCount = Integer.MAX_VALUE;
         while (!largeKeys.isEmpty() && dirtyKeys.trackingLostReason() == null) {
             Set<DatabaseKey> keys = takeSmallDirty();
             compare(keys, progress::onRound);
-            if (keys.size() >= before - before / 4) {
+            if (keys.size() >= previousKeyCount - previousKeyCount / 4) {
                 return;
             }
-            before = keys.size();
+            previousKeyCount = keys.size();
         }
     }
 
-    private void postpone(int database, List<byte[]> keys) {
+    private void markDirtyOrAbortScan(int database, List<byte[]> keys) {
         if (dirtyKeys.trackingLostReason() != null) {
             throw new SyncException("The rest of the scan would be in vain");
         }
@@ -181,6 +186,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
             long reportedBefore = sourceChangeCount.get();
             ComparisonRound round = compare(takeDirty(), progress::onRound);
             long roundNanos = nowNanos() - startNanos;
+            // Keys that expire slightly later in the target are being copied again; wait for that.
             if (!dirtyKeys.hasOverflowed() && lateExpiries.shouldWaitForRepairs(nowNanos(), REPAIR_TIMEOUT)) {
                 progress.onLateExpiries(lateExpiries.requestedCount());
                 Thread.sleep(ROUND_INTERVAL_MILLIS);
@@ -212,12 +218,13 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
     }
 
     /**
-     * The rounds are long if many keys change, but also if many differ. An ordinary comparison tells these cases apart.
+     * Whether the rounds stay long because the two sides really differ, rather than because keys change quickly. Runs a full comparison to
+     * decide, if far more keys differed than changed.
      *
-     * @param changes how many the source reported during the round
+     * @param changes the number of changes that the source reported during the round
      */
     private boolean isDifferent(ComparisonRound round, long changes) throws InterruptedException {
-        // A copy key by key reports a large key seldom, however often it changes.
+        // Large keys do not count: a key-by-key copy reports their changes only rarely.
         long unequal = round.unequal().values().stream().mapToLong(List::size).sum()
                 - round.largeKeys().size();
         if (unequal > 2 * changes) {
@@ -261,7 +268,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
         results.accept(Objects.requireNonNull(lastResult, "The rest was not compared yet"));
     }
 
-    /** Reads the keys, and marks those that differ again. */
+    /** Runs one round: reads the keys on both sides, and marks the differing keys as dirty again. */
     private ComparisonRound compare(Set<DatabaseKey> keys, Consumer<ComparisonRound> onProgress)
             throws InterruptedException {
         long startNanos = nowNanos();
@@ -290,7 +297,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
         return BackgroundTasks.join(reading, () -> onProgress.accept(round));
     }
 
-    /** Takes the source's database and name, and marks the key under those of the target. */
+    /** Marks a key as dirty. The arguments are its database and name at the source; the dirty set uses the target's. */
     private void markDirty(int database, byte[] key) {
         dirtyKeys.add(settings.map().targetDatabase(database), settings.map().targetName(key));
     }

@@ -15,8 +15,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Verifies the target for a cut-over by a {@link LiveComparison}, which does most of its work before the source's writes are paused. Called
- * as a plain {@link Proof}, it compares everything at once.
+ * Verifies that the target equals the source for a cut-over (the switch of the application to the target). {@link #begin} starts a
+ * {@link LiveComparison}, which does most of its work before writes are paused. {@link #holds} and {@link #verifyAll} instead compare
+ * everything at once, and return whether both sides are equal.
  */
 record LiveProof(VerifySettings settings, Consumer<VerifyResult> results) implements Proof, IncrementalProof {
 

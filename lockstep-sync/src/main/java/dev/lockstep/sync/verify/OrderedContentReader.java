@@ -59,6 +59,7 @@ final class OrderedContentReader extends ContentReader {
             hasher.body(Double.doubleToLongBits(score(ReadConnection.text(bytes))));
         }
         hasher.end(Part.VALUE);
+        // There may be more only if the last requested rank exists.
         hasMore = rank + 1 == nextRank;
         elementsRead++;
     }

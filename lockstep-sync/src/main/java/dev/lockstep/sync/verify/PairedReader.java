@@ -30,6 +30,8 @@ record PairedReader(
                 threads.submit(() ->
                         target.readStates(keys.stream().map(map::targetName).toList())),
                 source.readStates(keys));
+        // A key that this source database lacks may have reached the target from another merged database. It is then
+        // reported as absent on both sides, so that it is not a difference here.
         if (!merged.isEmpty()) {
             List<Integer> absent = IntStream.range(0, keys.size())
                     .filter(i -> states.get(i).source().isAbsent())

@@ -7,11 +7,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends commands to one server in pages (groups with about 256 KiB of expected replies), without waiting for each reply. Not thread-safe.
+ * Sends a list of read commands to one server at a pace that leaves it time for other clients. The commands are split into pages, each with
+ * about 256 KiB of expected replies. Not thread-safe.
  */
 final class Pipeline {
-    /* A server runs all commands that it finds on a connection before it turns to other clients. So a page follows the one before only
-     * when that is answered, or has had its time. If the server falls behind, the number of unanswered pages is limited too. */
+    /* A server runs all commands buffered on a connection before it serves other clients. So the next page is sent when the previous page
+     * is answered, or a few milliseconds after it was sent, whichever comes first. */
 
     private final ReadConnection node;
     private final List<List<ReadCommand>> pages = new ArrayList<>();
@@ -56,7 +57,9 @@ final class Pipeline {
     }
 
     private void sendPage() throws InterruptedException {
-        int pageToAwait = sent.size() - 1 - ReadAhead.pages(node.roundTripTime());
+        // Limits the unanswered pages to the number that the server can process in one round trip, by waiting for the
+        // page just before that window.
+        int pageToAwait = sent.size() - 1 - ReadAhead.pagesPerRoundTrip(node.roundTripTime());
         if (pageToAwait >= 0) {
             await(pageToAwait);
         }

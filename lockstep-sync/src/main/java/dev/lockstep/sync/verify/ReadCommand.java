@@ -11,7 +11,7 @@ final class ReadCommand {
 
     private static final byte[] NO_PREFIX = {};
 
-    /** What a command with a short reply counts for. */
+    /** The assumed size of a reply without payload. */
     private static final long SHORT_REPLY_BYTES = 64;
 
     private final StreamedReply.ReplyHandler handler;
@@ -57,14 +57,17 @@ final class ReadCommand {
         return optional;
     }
 
-    /** ASKING counts for nothing, so that no page of a {@link Pipeline} ends between it and its command. */
+    /**
+     * Creates an ASKING command. Its expected reply size is 0, so that a {@link Pipeline}, which splits commands by that size, never
+     * separates it from the next command.
+     */
     static ReadCommand asking() {
         ReadCommand asking = of((text, depth, index) -> {}, "ASKING");
         asking.expectedBytes = 0;
         return asking;
     }
 
-    /** Notes about how many bytes of a value the reply has. */
+    /** Sets the estimated payload size of the reply. */
     ReadCommand expecting(long bytes) {
         expectedBytes = SHORT_REPLY_BYTES + bytes;
         return this;

@@ -114,6 +114,7 @@ final class ReadConnection implements AutoCloseable {
 
     private void identify() throws InterruptedException {
         StringBuilder info = new StringBuilder();
+        // In the order of the COMMAND INFO arguments below: PEXPIRETIME, HPEXPIRETIME, FUNCTION.
         boolean[] supportsCommand = new boolean[3];
         ReadCommand server = ReadCommand.of((bytes, depth, index) -> info.append(text(bytes)), "INFO", "server");
         ReadCommand commands = ReadCommand.of(
@@ -122,12 +123,12 @@ final class ReadConnection implements AutoCloseable {
                     public void onText(@Nullable ByteBuffer bytes, int depth, int index) {}
 
                     @Override
-                    public void onNumber(long number, int depth, int index) {}
+                    public void number(long number, int depth, int index) {}
 
                     @Override
                     public void onArrayEnd(int depth, int index) {
                         if (depth == 1) {
-                            supportsCommand[index] = true; // a null stands for a command that it does not know
+                            supportsCommand[index] = true; // a known command yields an array, an unknown command a null
                         }
                     }
                 },
@@ -215,6 +216,7 @@ final class ReadConnection implements AutoCloseable {
         PendingBatch sent = new PendingBatch(commands);
         synchronized (replies) { // the queue must have the order of the writes
             replies.expect(sent);
+            // The link expects 0 replies, because the ReplyDispatcher decodes its raw input.
             link.send(requests, 0, none -> {});
         }
         return sent;
@@ -261,7 +263,7 @@ final class ReadConnection implements AutoCloseable {
         }
     }
 
-    /** Commands that are on their way. */
+    /** Commands that were sent together, and await their replies. */
     final class PendingBatch {
         private final List<ReadCommand> commands;
         private final CountDownLatch done = new CountDownLatch(1);

@@ -1,18 +1,18 @@
 package dev.lockstep.sync.verify;
 
 /**
- * The facts that only some servers can report.
+ * The version-dependent features of a server that a comparison uses.
  *
- * @param absoluteExpiry when a key expires, rather than how much is left (PEXPIRETIME, since 7.0)
- * @param fieldExpiry when a field of a hash expires (HPEXPIRETIME, since Redis 7.4 and Valkey 9.0)
- * @param streamCounters a stream's highest deleted id and how many entries were added (since 7.0)
- * @param readCounts how many entries a group has read, as its replicas know it too (since 7.2)
- * @param functions whether it keeps functions (since 7.0)
+ * @param absoluteExpiry whether it has PEXPIRETIME (since 7.0)
+ * @param fieldExpiry whether it has HPEXPIRETIME (since Redis 7.4 and Valkey 9.0)
+ * @param streamCounters whether it reports a stream's highest deleted id and number of added entries (since 7.0)
+ * @param readCounts whether it replicates how many entries a consumer group has read (since 7.2)
+ * @param functions whether it has FUNCTION (since 7.0)
  */
 record ServerTraits(
         boolean absoluteExpiry, boolean fieldExpiry, boolean streamCounters, boolean readCounts, boolean functions) {
 
-    /** Without what a comparison leaves out. */
+    /** Returns these traits with each feature turned off whose argument is false. */
     ServerTraits limitedTo(boolean withFieldExpiry, boolean withStreamCounters) {
         return new ServerTraits(
                 absoluteExpiry,

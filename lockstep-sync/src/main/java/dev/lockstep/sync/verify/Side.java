@@ -28,26 +28,31 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** One of the two deployments that are compared: where its keys are, and a connection to each server that has some. Thread-safe. */
+/**
+ * The source or the target of a comparison. Routes keys to its primaries, and caches one connection per server and database. Thread-safe.
+ */
 final class Side implements AutoCloseable {
 
     /** A server in one of its databases. */
     private record ConnectionKey(NodeAddress address, int database) {}
 
-    /** The most bytes that all readings together ask a side for. Its servers buffer them, and the heap may keep their names. */
+    /**
+     * The limit on the reply bytes that all concurrent reads may have outstanding. It bounds the servers' output buffers, and the names
+     * kept on the heap.
+     */
     private static final long MAX_IN_FLIGHT_BYTES =
             Math.min(32 << 20, Runtime.getRuntime().maxMemory() / 8);
 
     private final String name;
     private final Deployment deployment;
     private final LongSupplier nanoClock;
-    /** These decode and hash every value. Each serves some connections, and starts with its first. */
+    /** The event loops, which decode and hash every value. A loop's thread starts with its first connection. */
     private final EventLoopGroup loops;
     /** Null for a single replica that is read directly: it has neither shards nor failovers. */
     private final @Nullable TopologyWatcher watcher;
 
     private final Set<Integer> databases = ConcurrentHashMap.newKeySet();
-    private final Map<ConnectionKey, ReadConnection> nodes = new HashMap<>();
+    private final Map<ConnectionKey, ReadConnection> connections = new HashMap<>();
     private final AtomicInteger activeReads = new AtomicInteger();
     private boolean closed;
 
@@ -104,12 +109,12 @@ final class Side implements AutoCloseable {
         return deployment.mode() == Deployment.Mode.CLUSTER;
     }
 
-    /** Whether there can be keys in a database of this number: in a Redis Cluster only if its servers have said so. */
+    /** Whether a database can exist. A cluster has only database 0, unless {@link #addDatabase} has recorded more. */
     boolean hasDatabase(int database) {
         return database == 0 || !isCluster() || databases.contains(database);
     }
 
-    /** The servers of a Redis Cluster have said that there is a database of this number. */
+    /** Records that this cluster supports the given database. */
     void addDatabase(int database) {
         databases.add(database);
     }
@@ -125,8 +130,8 @@ final class Side implements AutoCloseable {
 
     /** The longest round-trip time to any connected server. */
     RoundTripTime roundTripTime() {
-        synchronized (nodes) {
-            return nodes.values().stream()
+        synchronized (connections) {
+            return connections.values().stream()
                     .map(ReadConnection::roundTripTime)
                     .reduce(RoundTripTime.ZERO, RoundTripTime::max);
         }
@@ -140,12 +145,12 @@ final class Side implements AutoCloseable {
         activeReads.decrementAndGet();
     }
 
-    /** How many bytes each of the readings that are under way may ask for in a round. */
+    /** The reply bytes that each active read may request in one round trip. */
     long bytesPerRound() {
         return MAX_IN_FLIGHT_BYTES / Math.max(1, activeReads.get());
     }
 
-    /** The names of all shards that have keys. */
+    /** The names of the shards that own slots; one empty name for a directly read replica. */
     List<String> shards() {
         if (watcher == null) {
             return List.of("");
@@ -238,8 +243,8 @@ final class Side implements AutoCloseable {
      */
     ReadConnection connection(NodeAddress address, int database) throws InterruptedException {
         ConnectionKey endpoint = new ConnectionKey(address, database);
-        synchronized (nodes) {
-            ReadConnection known = nodes.get(endpoint);
+        synchronized (connections) {
+            ReadConnection known = connections.get(endpoint);
             if (known != null && known.isOpen()) {
                 return known;
             }
@@ -247,15 +252,15 @@ final class Side implements AutoCloseable {
                 throw new RedisException("the comparison has ended");
             }
             ReadConnection opened = ReadConnection.open(loops, deployment, address, database, nanoClock);
-            nodes.put(endpoint, opened);
+            connections.put(endpoint, opened);
             return opened;
         }
     }
 
     /** Closes the connections to one database. */
     void disconnect(int database) {
-        synchronized (nodes) {
-            nodes.entrySet().removeIf(entry -> {
+        synchronized (connections) {
+            connections.entrySet().removeIf(entry -> {
                 boolean matches = entry.getKey().database() == database;
                 if (matches) {
                     entry.getValue().close();
@@ -268,10 +273,10 @@ final class Side implements AutoCloseable {
     @Override
     public void close() {
         List<ReadConnection> open;
-        synchronized (nodes) {
+        synchronized (connections) {
             closed = true;
-            open = new ArrayList<>(nodes.values());
-            nodes.clear();
+            open = new ArrayList<>(connections.values());
+            connections.clear();
         }
         open.forEach(ReadConnection::close);
         if (watcher != null) {

@@ -98,7 +98,7 @@ final class SideInspector {
         return moving;
     }
 
-    /** The shards that report owning or importing some of these slots, since the topology may lag. All shards for all slots. */
+    /** The shards that own or import any of these slots. The primaries are queried, since the cached topology may lag. */
     List<String> shardsWith(BitSet slots) throws InterruptedException {
         if (!side.isCluster() || slots.cardinality() == KeySlot.COUNT) {
             return side.shards();
@@ -110,7 +110,7 @@ final class SideInspector {
                 .toList();
     }
 
-    /** The libraries of functions of each shard, by name: engine and code. */
+    /** Maps each shard to its function libraries, and each library's name to its engine and code. */
     Map<String, Map<String, String>> functions() throws InterruptedException {
         Map<String, Map<String, String>> functions = new TreeMap<>();
         queryAll(ServerTraits::functions, Libraries::new, "FUNCTION", "LIST", "WITHCODE")
@@ -152,9 +152,9 @@ final class SideInspector {
     }
 
     /**
-     * Asks the primaries of all shards side by side, with retries. Returns the answers by shard.
+     * Sends a command to all primaries in parallel, with retries. Returns the reply handlers by shard.
      *
-     * @param isSupported whether a server knows the command; the answer of another one stays empty
+     * @param isSupported whether a server has the command; if not, its handler receives nothing
      */
     private <T extends StreamedReply.ReplyHandler> Map<String, T> queryAll(
             Predicate<ServerTraits> isSupported, Supplier<T> newHandler, String... args) throws InterruptedException {
@@ -189,7 +189,10 @@ final class SideInspector {
 
     private record PendingQuery(ReadConnection node, ReadCommand command, ReadConnection.PendingBatch sent) {}
 
-    /** Asks the primary of a shard, with retries. Returns the connection that answered. A refusal is no failure. */
+    /**
+     * Runs commands on a shard's primary, with retries, and returns the connection. With no commands it only connects. Error replies are
+     * left to the caller.
+     */
     private ReadConnection query(String shard, Supplier<List<ReadCommand>> commands) throws InterruptedException {
         Retries retries = new Retries(side);
         while (true) {

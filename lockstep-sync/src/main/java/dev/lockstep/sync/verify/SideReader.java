@@ -32,7 +32,10 @@ final class SideReader {
     private final boolean fieldExpiry;
     private final HashKey hashKey;
 
-    /** The mean length of the first page of the latest strings. Nothing tells a string's length before it is read. */
+    /**
+     * A moving average of the size of a string's first GETRANGE reply. It is the estimate for the next strings, whose lengths are not
+     * queried.
+     */
     private volatile long expectedStringBytes = StringContentReader.FIRST_BYTES;
 
     /**
@@ -62,7 +65,11 @@ final class SideReader {
             this.reading = reading;
         }
 
-        /** Restarts with a new reading, which late replies cannot reach. */
+        /**
+         * Starts over with a new state, so that late replies cannot affect it.
+         *
+         * @param to the redirect to follow; null to route by the topology
+         */
         void restart(@Nullable Redirect to) {
             reading = reading.fresh();
             redirect = to;
@@ -110,10 +117,10 @@ final class SideReader {
     }
 
     /**
-     * Reads keys, in their order. One that never stays the same for long enough is given up, and
-     * {@link KeyReadState#isComplete} says so.
+     * Reads keys, and returns the results in the same order. A key that keeps changing during its read is returned with
+     * {@link KeyReadState#isComplete} false.
      *
-     * @param sinks makes what takes the elements of one reading
+     * @param sinks creates the receiver of one value's hashed elements
      * @throws SyncException if a server refuses, or does not answer for longer than the deployment's timeout
      */
     <E extends ElementSink> List<KeyReadState<E>> read(List<byte[]> keys, Function<HashKey, E> sinks)
@@ -132,11 +139,11 @@ final class SideReader {
         }
         List<Pending> all = new ArrayList<>(readings.size());
         readings.forEach(reading -> all.add(new Pending(reading)));
-        finish(new ArrayList<>(all));
+        readToCompletion(new ArrayList<>(all));
         return all.stream().map(pending -> (KeyReadState<E>) pending.reading).toList();
     }
 
-    private void finish(List<Pending> unfinished) throws InterruptedException {
+    private void readToCompletion(List<Pending> unfinished) throws InterruptedException {
         Retries retries = new Retries(side);
         side.onReadStarted();
         try {
@@ -180,7 +187,7 @@ final class SideReader {
         batches.values().forEach(batch -> batch.addPipeline(pipelines));
         Pipeline.runAll(pipelines);
         for (Batch batch : batches.values()) {
-            String problem = batch.end();
+            String problem = batch.processReplies();
             failure = problem == null ? failure : problem;
         }
         return failure;
@@ -213,7 +220,7 @@ final class SideReader {
                 keys.add(pending);
                 return 0;
             }
-            boolean first = pending.reading.needsServerTime();
+            boolean needsServerTime = pending.reading.needsServerTime();
             pending.sentCommands = pending.reading.nextCommands(
                     node.traits().limitedTo(fieldExpiry, streamCounters),
                     ReadBudget.of(bytesLeft, node.roundTripTime(), expectedStringBytes));
@@ -222,7 +229,7 @@ final class SideReader {
                 return 0;
             }
             keys.add(pending);
-            if (first) {
+            if (needsServerTime) {
                 needingServerTime.add(pending);
             }
             for (ReadCommand readCommand : pending.sentCommands) {
@@ -236,6 +243,7 @@ final class SideReader {
 
         void addPipeline(List<Pipeline> pipelines) {
             if (node != null) {
+                // TIME before and after the batch dates the replies, which is needed to interpret expiry times.
                 if (!needingServerTime.isEmpty()) {
                     commands.add(0, before.command);
                     commands.add(after.command);
@@ -247,7 +255,7 @@ final class SideReader {
 
         /** Takes the outcome, once the pipeline has run. Returns a failure as text; null if there was none. */
         @Nullable
-        String end() {
+        String processReplies() {
             RedisException lost = pipeline == null ? unreachable : pipeline.failure();
             if (lost != null) {
                 side.suspect(address, "it could not be read");

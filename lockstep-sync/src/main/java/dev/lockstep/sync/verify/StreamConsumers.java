@@ -15,7 +15,7 @@ final class StreamConsumers {
     private static final int MAX_ENTRIES = 10_000;
 
     private final Set<Long> consumers = new HashSet<>();
-    /** Of the pending entries that were not delivered exactly once. */
+    /** The delivery count by pending entry. The usual count, 1, is omitted. */
     private final Map<Long, Long> deliveries = new HashMap<>();
 
     void addConsumer(long name) {

@@ -8,7 +8,12 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Reads and hashes a Redis stream for a comparison: its metadata, entries, groups, consumers and pending entries, but no idle times. */
+/**
+ * Reads and hashes a Redis stream for a comparison: its metadata, entries, groups, consumers and pending entries, but no idle times.
+ *
+ * <p>Replies arrive element by element: {@code depth} is the array nesting level, and {@code index} the position in the array. Each item is
+ * hashed as a name (its identity) and a body (its content), and added to the digest of one {@link Part}.
+ */
 final class StreamContentReader extends ContentReader {
 
     static final List<String> HEADER_FIELDS = List.of("last-generated-id", "max-deleted-entry-id", "entries-added");
@@ -57,13 +62,13 @@ final class StreamContentReader extends ContentReader {
     /** One page of entries: an id and, one level deeper, fields and values. */
     private final class Entries implements StreamedReply.ReplyHandler {
         private final Range range;
-        private final long page;
+        private final long pageSize;
         private int entryCount;
         private String firstId = "";
 
-        Entries(Range range, long page) {
+        Entries(Range range, long pageSize) {
             this.range = range;
-            this.page = page;
+            this.pageSize = pageSize;
         }
 
         @Override
@@ -75,7 +80,7 @@ final class StreamContentReader extends ContentReader {
                 if (++entryCount == 1) {
                     firstId = ReadConnection.text(bytes);
                 }
-                if (entryCount == page) {
+                if (entryCount == pageSize) {
                     unread.continueAfter(range, firstId, ReadConnection.text(bytes));
                 }
                 hasher.name(bytes);
@@ -117,7 +122,7 @@ final class StreamContentReader extends ContentReader {
         }
 
         @Override
-        public void onNumber(long number, int depth, int index) {
+        public void number(long number, int depth, int index) {
             if (depth == 1 && index % 2 == 1 && wanted.contains(name)) {
                 hasher.name(ByteBuffer.wrap(name.getBytes(StandardCharsets.UTF_8)))
                         .body(number)
@@ -126,7 +131,7 @@ final class StreamContentReader extends ContentReader {
         }
     }
 
-    /** The groups: of each its name, how far it has read and, if known, how many entries that were. */
+    /** Handles XINFO GROUPS: each group's name, last-delivered-id and, if known, entries-read. */
     private final class Groups implements StreamedReply.ReplyHandler {
         private static final long UNKNOWN = -1;
         private String field = "";
@@ -151,7 +156,7 @@ final class StreamContentReader extends ContentReader {
         }
 
         @Override
-        public void onNumber(long number, int depth, int index) {
+        public void number(long number, int depth, int index) {
             if (depth == 2 && server.readCounts() && field.equals("entries-read")) {
                 entriesRead = number;
             } else if (depth == 2 && field.equals("pending")) {
@@ -165,6 +170,7 @@ final class StreamContentReader extends ContentReader {
                 hasher.end(Part.GROUP);
                 if (entriesRead != UNKNOWN) {
                     hasher.name(ByteBuffer.wrap(group.name)).body(entriesRead).end(Part.READ_COUNT);
+                    // COUNTED records for which groups entries-read is known.
                     hasher.name(ByteBuffer.wrap(group.name)).end(Part.COUNTED);
                 }
                 entriesRead = UNKNOWN;
@@ -219,10 +225,10 @@ final class StreamContentReader extends ContentReader {
         }
 
         @Override
-        public void onNumber(long number, int depth, int index) {}
+        public void number(long number, int depth, int index) {}
     }
 
-    /** Pending entries: the id, the consumer, how long ago, how often. */
+    /** Handles one page of XPENDING. Each entry is [id, consumer, idle time, delivery count]. */
     private final class Pending implements StreamedReply.ReplyHandler {
         private static final int ID_INDEX = 0;
         private static final int DELIVERY_COUNT_INDEX = 3;
@@ -250,8 +256,10 @@ final class StreamContentReader extends ContentReader {
         }
 
         @Override
-        public void onNumber(long number, int depth, int index) {
+        public void number(long number, int depth, int index) {
             if (index == DELIVERY_COUNT_INDEX) {
+                // Hashed without and with the delivery count, so that a difference in the count alone can be
+                // recognised.
                 hashIdAndOwner().end(Part.OWNER);
                 hashIdAndOwner().body(number).end(Part.PENDING);
                 hasher.setDeliveryCount(number);

@@ -8,8 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Decodes the RESP2 replies of one connection, and passes each on piece by piece. Confined to the thread that reads the connection. */
 final class StreamedReply {
-    /* Unlike a link's own decoder it keeps no reply, and allocates nothing on the heap for an element. So neither a long array nor a
-     * large element needs room there. */
+    /* It builds no reply objects and allocates nothing per element, so long arrays and large elements need no heap. */
 
     /** Takes the pieces of a reply, on the thread that reads the connection. */
     interface ReplyHandler {
@@ -21,11 +20,11 @@ final class StreamedReply {
         void onText(@Nullable ByteBuffer bytes, int depth, int index);
 
         /** An integer, with depth and index as for a text. */
-        default void onNumber(long onNumber, int depth, int index) {
+        default void number(long number, int depth, int index) {
             throw new IllegalStateException("A server told a number where none was expected");
         }
 
-        /** An array within the outermost one is complete; depth and index are those of its elements' array. */
+        /** Called when a nested array is complete, with the depth and index that it has as an element of its parent. */
         default void onArrayEnd(int depth, int index) {}
     }
 
@@ -37,14 +36,14 @@ final class StreamedReply {
     private final byte[] window = new byte[WINDOW_BYTES];
 
     private final ByteBuffer view = ByteBuffer.wrap(window);
-    private int from;
-    private int to;
+    private int windowStart;
+    private int windowEnd;
 
     /** The length of the string that comes next; -1 if a line does. */
     private int bulkLength = -1;
 
     /** Collects a string that does not fit into the window. */
-    private @Nullable ByteBuf large;
+    private @Nullable ByteBuf largeString;
 
     private int[] remainingByDepth = new int[4];
     private int[] sizeByDepth = new int[4];
@@ -71,39 +70,39 @@ final class StreamedReply {
 
     /** Whether it has taken input beyond the latest reply. */
     boolean hasInput() {
-        return from < to;
+        return windowStart < windowEnd;
     }
 
     /** Frees the buffer of a string that has arrived only in part. */
     void release() {
-        if (large != null) {
-            large.release();
-            large = null;
+        if (largeString != null) {
+            largeString.release();
+            largeString = null;
         }
     }
 
     private void refill(ByteBuf in) {
-        int kept = to - from;
+        int kept = windowEnd - windowStart;
         require(kept < WINDOW_BYTES);
-        System.arraycopy(window, from, window, 0, kept);
+        System.arraycopy(window, windowStart, window, 0, kept);
         int count = Math.min(in.readableBytes(), WINDOW_BYTES - kept);
         in.readBytes(window, kept, count);
-        from = 0;
-        to = kept + count;
+        windowStart = 0;
+        windowEnd = kept + count;
     }
 
     private boolean readLine(ReadCommand command) {
-        int start = from + 1;
+        int start = windowStart + 1;
         int end = start;
-        while (end < to && window[end] != '\r') {
+        while (end < windowEnd && window[end] != '\r') {
             end++;
         }
-        if (end + LINE_END > to) {
+        if (end + LINE_END > windowEnd) {
             return false;
         }
         require(window[end + 1] == '\n');
-        byte type = window[from];
-        from = end + LINE_END;
+        byte type = window[windowStart];
+        windowStart = end + LINE_END;
         ReplyHandler handler = command.handler();
         switch (type) {
             case '+' -> emitText(handler, view.limit(end).position(start));
@@ -112,7 +111,7 @@ final class StreamedReply {
                 completeElement(handler);
             }
             case ':' -> {
-                handler.onNumber(parseNumber(start, end), depth, index());
+                handler.number(parseNumber(start, end), depth, index());
                 completeElement(handler);
             }
             default -> {
@@ -144,27 +143,27 @@ final class StreamedReply {
 
     private boolean readString(ByteBuf in, ReplyHandler handler) {
         int bytes = bulkLength + LINE_END;
-        if (bytes > to - from) {
+        if (bytes > windowEnd - windowStart) {
             return bytes > WINDOW_BYTES && readLargeString(in, handler, bytes);
         }
-        int end = from + bulkLength;
+        int end = windowStart + bulkLength;
         require(window[end] == '\r' && window[end + 1] == '\n');
-        emitText(handler, view.limit(end).position(from));
-        from += bytes;
+        emitText(handler, view.limit(end).position(windowStart));
+        windowStart += bytes;
         return true;
     }
 
     private boolean readLargeString(ByteBuf in, ReplyHandler handler, int bytes) {
-        if (large == null) {
-            large = in.alloc().directBuffer(bytes).writeBytes(window, from, to - from);
-            from = to;
+        if (largeString == null) {
+            largeString = in.alloc().directBuffer(bytes).writeBytes(window, windowStart, windowEnd - windowStart);
+            windowStart = windowEnd;
         }
-        large.writeBytes(in, Math.min(in.readableBytes(), bytes - large.readableBytes()));
-        if (large.readableBytes() < bytes) {
+        largeString.writeBytes(in, Math.min(in.readableBytes(), bytes - largeString.readableBytes()));
+        if (largeString.readableBytes() < bytes) {
             return false;
         }
-        require(large.getByte(bulkLength) == '\r' && large.getByte(bulkLength + 1) == '\n');
-        emitText(handler, large.nioBuffer(0, bulkLength));
+        require(largeString.getByte(bulkLength) == '\r' && largeString.getByte(bulkLength + 1) == '\n');
+        emitText(handler, largeString.nioBuffer(0, bulkLength));
         release();
         return true;
     }

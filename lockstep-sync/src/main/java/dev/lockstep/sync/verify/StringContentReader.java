@@ -10,7 +10,7 @@ final class StringContentReader extends ContentReader {
 
     static final int FIRST_BYTES = 16 << 10;
 
-    /** The length is not known, so a round asks for at most so many times the bytes that were read. */
+    /** The string's length is unknown, so one round trip requests at most this multiple of the bytes read so far. */
     private static final int GROWTH = 16;
 
     /** The first byte that was not asked for. */
@@ -25,6 +25,7 @@ final class StringContentReader extends ContentReader {
         if (nextOffset == 0) {
             return List.of(range(FIRST_BYTES).expecting(budget.expectedStringBytes()));
         }
+        // elementsRead counts bytes here. Fewer than requested means that the string has ended.
         if (elementsRead < nextOffset) {
             return List.of();
         }

@@ -73,15 +73,21 @@ final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
         }
     }
 
-    /** A server closes a connection that is idle for longer than its {@code timeout}. */
+    /**
+     * Causes a round trip on each tracking connection, since a server closes connections that are idle for longer than its {@code timeout}.
+     */
     void keepAlive() {
         for (ChangeFeed feed : feeds) {
             CompletableFuture<Void> unused = feed.fence();
         }
     }
 
-    /** Returns when every change that the target has made so far has been collected. */
+    /**
+     * Returns when every change that the target has made so far has been collected. Marks the tracking as lost if changes may have been
+     * missed.
+     */
     void awaitAll() throws InterruptedException {
+        // A fence completes when all earlier notifications of its connection have arrived.
         CompletableFuture<Void> fences =
                 CompletableFuture.allOf(feeds.stream().map(ChangeFeed::fence).toArray(CompletableFuture<?>[]::new));
         if (!new SideInspector(target).callCounts(untrackedCommands).equals(initialCallCounts)) {

@@ -7,25 +7,25 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads and hashes a hash (fields, values and field expiry times) or a set: with one command if it is small, otherwise by a scan. */
 final class UnorderedContentReader extends ContentReader {
-    /* A scan returns every element that exists throughout at least once. It may return one twice if the hash table shrinks
-     * meanwhile. If it returned as many elements as the value has, it returned each once. If it returned more, the reader must
-     * deduplicate them. Expired fields that are not removed yet are counted but not returned. So if fields expire, only a reading
-     * with one command is free of doubt. */
+    /* HSCAN and SSCAN may return an element twice if the hash table shrinks meanwhile. That shows as more elements than HLEN or SCARD
+     * reported, and the caller must then deduplicate. If fields expire, the test is unreliable, since HLEN counts expired fields that a
+     * scan omits. So such a scan always counts as having duplicates. */
 
     private final boolean isHash;
-    private final boolean fieldExpiry;
+    private final boolean readsFieldExpiry;
     private final boolean small;
 
     private String cursor = "0";
     private boolean hasMore = true;
-    private boolean fieldsExpire;
+    private boolean hasExpiringFields;
     private List<byte[]> fieldsAwaitingExpiry = new ArrayList<>();
 
-    /** @param fieldExpiry whether to ask when fields expire */
-    UnorderedContentReader(byte[] key, boolean isHash, boolean fieldExpiry, ContentSize size, ElementHasher hasher) {
+    /** @param readsFieldExpiry whether to ask when fields expire */
+    UnorderedContentReader(
+            byte[] key, boolean isHash, boolean readsFieldExpiry, ContentSize size, ElementHasher hasher) {
         super(key, size, hasher);
         this.isHash = isHash;
-        this.fieldExpiry = isHash && fieldExpiry;
+        this.readsFieldExpiry = isHash && readsFieldExpiry;
         this.small = size.isSmall();
     }
 
@@ -49,8 +49,9 @@ final class UnorderedContentReader extends ContentReader {
         ReadCommand command = small
                 ? ReadCommand.of((bytes, depth, index) -> onElement(bytes, index), isHash ? "HGETALL" : "SMEMBERS", key)
                 : ReadCommand.of(this::onScanReply, isHash ? "HSCAN" : "SSCAN", key, cursor, "COUNT", count);
-        long keptNames = fieldExpiry ? Math.min(count, size.elements()) * ContentSize.ELEMENT_OVERHEAD_BYTES : 0;
-        return command.expecting(size.bytesOf(pages) + keptNames);
+        long fieldNameBytes =
+                readsFieldExpiry ? Math.min(count, size.elements()) * ContentSize.ELEMENT_OVERHEAD_BYTES : 0;
+        return command.expecting(size.bytesOf(pages) + fieldNameBytes);
     }
 
     private void onScanReply(@Nullable ByteBuffer bytes, int depth, int index) {
@@ -74,7 +75,7 @@ final class UnorderedContentReader extends ContentReader {
         hasher.name(bytes);
         if (!isHash) {
             hasher.end(Part.VALUE);
-        } else if (fieldExpiry) {
+        } else if (readsFieldExpiry) {
             fieldsAwaitingExpiry.add(ReadConnection.copy(bytes));
         }
     }
@@ -90,9 +91,9 @@ final class UnorderedContentReader extends ContentReader {
                             public void onText(@Nullable ByteBuffer bytes, int depth, int index) {}
 
                             @Override
-                            public void onNumber(long expiresAtMillis, int depth, int index) {
+                            public void number(long expiresAtMillis, int depth, int index) {
                                 if (expiresAtMillis >= 0) {
-                                    fieldsExpire = true;
+                                    hasExpiringFields = true;
                                     hasher.name(ByteBuffer.wrap(fields.get(index)))
                                             .body(expiresAtMillis)
                                             .end(Part.FIELD_EXPIRY);
@@ -105,6 +106,6 @@ final class UnorderedContentReader extends ContentReader {
 
     @Override
     boolean mayHaveDuplicates() {
-        return !small && (elementsRead > size().elements() || fieldsExpire);
+        return !small && (elementsRead > size().elements() || hasExpiringFields);
     }
 }

@@ -91,7 +91,7 @@ public final class Verify {
      * @throws IllegalArgumentException if a number is negative, the database is mapped already, or the deployments name databases
      */
     public Verify mapDatabase(int from, int to) {
-        return with(map.withDatabase(from, to));
+        return withMapping(map.withDatabase(from, to));
     }
 
     /**
@@ -100,7 +100,7 @@ public final class Verify {
      * @throws IllegalArgumentException if it could give two keys the same name, or the deployments name databases
      */
     public Verify mapPrefix(String from, String to) {
-        return with(map.withPrefix(from, to));
+        return withMapping(map.withPrefix(from, to));
     }
 
     /**
@@ -113,10 +113,11 @@ public final class Verify {
     }
 
     /**
-     * Compares only one share of the keys, so that several processes can split the work. The result says nothing of the other shares.
+     * Compares only the share of one member, which is one of several processes that split the work. The result says nothing about the other
+     * shares.
      *
-     * <p>A share is a fixed range of slots, of the keys' names at the source. So all members together compare each key once, whenever
-     * each of them runs and whatever kind the deployments are. Member 0 also compares the function libraries.
+     * <p>A share is a fixed range of hash slots, computed from the keys' names at the source. So all members together compare each key
+     * once, whenever each of them runs and whatever kind the deployments are. Member 0 also compares the function libraries.
      */
     public Verify member(Member member) {
         return slots(List.of(new SlotRange(
@@ -133,7 +134,7 @@ public final class Verify {
         return this;
     }
 
-    private Verify with(KeyMapping other) {
+    private Verify withMapping(KeyMapping other) {
         if (!settings().databasesOfUris().isEmpty()) {
             throw new IllegalArgumentException("Keys are mapped, and the URIs name databases (" + source.database()
                     + " and " + target.database() + "); leave these out, and use --databases and --map-database");
@@ -143,10 +144,10 @@ public final class Verify {
     }
 
     /**
-     * Takes the words of {@link dev.lockstep.sync.SyncSettings#lose}. With {@code field-expiry}, the expiry times of hash fields do not
-     * count. The other words change nothing.
+     * Declares the losses that the copy was allowed, with the values of {@link dev.lockstep.sync.SyncSettings#lose}. With
+     * {@code field-expiry}, the expiry times of hash fields are not compared. The other values have no effect here.
      *
-     * @throws IllegalArgumentException if a word names no loss
+     * @throws IllegalArgumentException if a value is not the name of a loss
      */
     public Verify lose(String... words) {
         fieldExpiry = !Arrays.stream(words).map(Loss::named).toList().contains(Loss.FIELD_EXPIRY);
@@ -211,13 +212,14 @@ public final class Verify {
     }
 
     /**
-     * This comparison as the proof of a short cut-over; see {@link dev.lockstep.sync.Sync#cutOver}. It compares every key while writes
-     * go on, and compares a key again whenever the source's stream or the target reports a change of it. Only the last of these
-     * keys are compared in the pause. So it proves that each key was equal after its last reported change.
+     * Returns this comparison as the check for a cut-over (the switch of the application to the target) with a short write pause; see
+     * {@link dev.lockstep.sync.Sync#cutOver}. It compares every key while writes continue, and compares a key again whenever the source or
+     * the target reports a change. Only the last changed keys are compared during the pause. So it proves that each key was equal after its
+     * last reported change.
      *
-     * <p>It must select the same keys as the copy. If the target refuses {@code CLIENT TRACKING}, it compares everything in the pause.
+     * <p>It must select the same keys as the copy. If the target refuses {@code CLIENT TRACKING}, it compares everything during the pause.
      *
-     * @param results receives what the comparison found, before the cut-over returns
+     * @param results receives the result, before the cut-over returns
      * @throws IllegalArgumentException if a URI names a database, or this compares only some {@link #slots}
      */
     public Proof liveProof(Consumer<VerifyResult> results) {

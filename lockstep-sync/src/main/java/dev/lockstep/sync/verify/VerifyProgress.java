@@ -3,15 +3,15 @@ package dev.lockstep.sync.verify;
 import java.time.Duration;
 
 /**
- * The progress of a comparison.
+ * The progress of a comparison between a source and a target.
  *
  * @param database the source's number of the database that is being compared
- * @param keys how many keys were looked at in this phase and database so far; a key may count twice
- * @param total about how many there are; keys that are left out are among them
- * @param differing how many keys differ, as far as known
- * @param unsettled how many could not be judged, as far as known
- * @param open how many are being looked at again
- * @param elapsed since the run began
+ * @param keys how many keys were read in this phase and database so far; a key may count twice
+ * @param total the estimated number of keys, including excluded keys
+ * @param differing how many keys were found to differ so far
+ * @param unsettled how many keys could not be judged so far, for example because they kept changing
+ * @param open how many keys seemed to differ, and are being read again
+ * @param elapsed the time since the run began
  */
 public record VerifyProgress(
         Phase phase, int database, long keys, long total, long differing, long unsettled, long open, Duration elapsed) {

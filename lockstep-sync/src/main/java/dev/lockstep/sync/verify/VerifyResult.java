@@ -4,16 +4,16 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * The result of a comparison. Immutable.
+ * The result of a comparison between a source and a target. Immutable.
  *
  * @param keys how many keys of the source were compared
  * @param differing how many keys differ
- * @param unsettled how many keys could not be judged
- * @param differences keys that differ, up to the limit of {@link Verify#maxReportedKeys}, in no particular order
- * @param unsettledKeys keys that could not be judged, up to the limit of {@link Verify#maxReportedKeys}, and what differed last
- * @param functions what differs between the functions of both sides, in words
- * @param doubts why keys may have been overlooked, in words; usually none
- * @param elapsed how long it took
+ * @param unsettled how many keys could not be judged, for example because they kept changing
+ * @param differences keys that differ, up to the limit set by {@link Verify#named(int)}, in no particular order
+ * @param unsettledKeys keys that could not be judged, up to the same limit, and what differed last
+ * @param functions descriptions of the differences between the function libraries
+ * @param doubts the reasons why the scan may have missed keys; usually empty
+ * @param elapsed how long the comparison took
  */
 public record VerifyResult(
         long keys,

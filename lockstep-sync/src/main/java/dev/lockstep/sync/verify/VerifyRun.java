@@ -36,10 +36,14 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** One comparison from its beginning to its end. Belongs to the thread that runs it, which also reports its progress. */
+/**
+ * One run of a comparison between a source and a target (the two sides). Belongs to the thread that runs it, which also reports its
+ * progress.
+ */
 final class VerifyRun implements AutoCloseable {
     /* Per database: every key of the source is read on both sides and compared by digests. Then the target is searched for keys that the
-     * source does not have. Each key that seems to differ goes to the SuspectRechecker, which alone gives verdicts. */
+     * source lacks. A key that seems to differ (a suspect) goes to the SuspectRechecker, which reads it repeatedly until it is equal,
+     * different, or unsettled (it keeps changing). */
 
     /** They serve only the topology watchers. */
     private static final int IO_THREADS = 2;
@@ -127,9 +131,9 @@ final class VerifyRun implements AutoCloseable {
     }
 
     /**
-     * Compares every key of the databases that the URIs name; if none, of those of the settings, or of all that have keys.
+     * Compares every key. The databases are those in the URIs, else those in the settings, else all that have keys.
      *
-     * @param deferred null to judge each key that seems to differ
+     * @param deferred receives the keys that seem to differ; null to recheck them in this call
      */
     void compareAll(@Nullable DeferredKeys deferred) throws InterruptedException {
         List<DatabasePair> uriDatabases = settings.databasesOfUris();
@@ -160,7 +164,7 @@ final class VerifyRun implements AutoCloseable {
         BatchExecutor batches =
                 new BatchExecutor(threads, roundTripTime(), source.shards().size());
         for (Map.Entry<Integer, List<byte[]>> database : names.entrySet()) {
-            PairedReader sides = sides(pair(database.getKey()));
+            PairedReader sides = readerFor(pair(database.getKey()));
             for (List<byte[]> keyBatch : BatchExecutor.split(database.getValue())) {
                 batches.submit(keyBatch, batch -> {
                     List<Both<KeyState>> states = sides.readStates(batch);
@@ -193,8 +197,8 @@ final class VerifyRun implements AutoCloseable {
             return;
         }
         DatabasePair pair = pair(database);
-        SuspectRechecker rechecker = newRechecker(pair, sides(pair), settleTimeout);
-        Future<?> settling = inBackground(rechecker);
+        SuspectRechecker rechecker = newRechecker(pair, readerFor(pair), settleTimeout);
+        Future<?> recheckTask = inBackground(rechecker);
         Future<?> adding = inBackground(() -> {
             for (byte[] name : names) {
                 rechecker.add(name);
@@ -202,11 +206,12 @@ final class VerifyRun implements AutoCloseable {
             rechecker.complete();
             return true;
         });
-        await(settling, adding, progress(Phase.SETTLE, pair, 0, rechecker));
-        await(settling, settling, progress(Phase.SETTLE, pair, 0, rechecker));
+        await(recheckTask, adding, progress(Phase.SETTLE, pair, 0, rechecker));
+        // Waits for the rechecker itself. This phase has no total, hence 0.
+        await(recheckTask, recheckTask, progress(Phase.SETTLE, pair, 0, rechecker));
     }
 
-    /** What differs between the functions of both sides, which count as part of slot 0. Any thread may call it. */
+    /** Describes the differences between the function libraries. Only a run that includes slot 0 compares them. Any thread may call it. */
     List<String> compareFunctions() throws InterruptedException {
         if (!settings.slots().get(0)) {
             return List.of();
@@ -267,7 +272,7 @@ final class VerifyRun implements AutoCloseable {
                         .toList();
     }
 
-    private PairedReader sides(DatabasePair pair) throws InterruptedException {
+    private PairedReader readerFor(DatabasePair pair) throws InterruptedException {
         PairedReader known = readers.get(pair);
         if (known == null) {
             SideInspector atSource = new SideInspector(source);
@@ -325,9 +330,9 @@ final class VerifyRun implements AutoCloseable {
 
     private void compareDatabase(DatabasePair pair, Both<Long> totals, @Nullable DeferredKeys deferred)
             throws InterruptedException {
-        PairedReader sides = sides(pair);
+        PairedReader sides = readerFor(pair);
         SuspectRechecker rechecker = newRechecker(pair, sides, settings.settleTimeout());
-        Future<?> settling = inBackground(rechecker);
+        Future<?> recheckTask = inBackground(rechecker);
         KeyScan ofSource = new KeyScan(
                 source, pair.source(), settings.filter(), settings.slots(), settings.settleTimeout(), rate, threads);
         Future<BitSet> comparing = inBackground(() -> ofSource.run(roundTripTime(), page -> {
@@ -335,7 +340,7 @@ final class VerifyRun implements AutoCloseable {
             keysInPhase.addAndGet(page.size());
         }));
         warnOfMissedSlots(
-                source, await(settling, comparing, progress(Phase.COMPARE, pair, totals.source(), rechecker)));
+                source, await(recheckTask, comparing, progress(Phase.COMPARE, pair, totals.source(), rechecker)));
         comparedKeys += keysInPhase.getAndSet(0);
         if (searchedDatabases.add(pair.target())) {
             // The patterns are for the source's names.
@@ -350,11 +355,12 @@ final class VerifyRun implements AutoCloseable {
                 keysInPhase.addAndGet(names.size());
             }));
             warnOfMissedSlots(
-                    target, await(settling, searching, progress(Phase.EXTRA, pair, totals.target(), rechecker)));
+                    target, await(recheckTask, searching, progress(Phase.EXTRA, pair, totals.target(), rechecker)));
         }
         keysInPhase.set(0);
         rechecker.complete();
-        await(settling, settling, progress(Phase.SETTLE, pair, 0, rechecker));
+        // Waits for the rechecker itself. This phase has no total, hence 0.
+        await(recheckTask, recheckTask, progress(Phase.SETTLE, pair, 0, rechecker));
     }
 
     private static void addSuspects(
@@ -382,12 +388,12 @@ final class VerifyRun implements AutoCloseable {
     }
 
     /** Waits for the work, and reports the progress meanwhile. A failure of the rechecker ends the wait too. */
-    private <T> T await(Future<?> settling, Future<T> work, Supplier<VerifyProgress> progress)
+    private <T> T await(Future<?> recheckTask, Future<T> work, Supplier<VerifyProgress> progress)
             throws InterruptedException {
         return BackgroundTasks.join(work, () -> {
             settings.listener().onProgress(progress.get());
-            if (settling.isDone()) {
-                BackgroundTasks.join(settling);
+            if (recheckTask.isDone()) {
+                BackgroundTasks.join(recheckTask);
             }
         });
     }

@@ -13,15 +13,16 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings of a comparison. Immutable.
+ * The settings of a comparison between a source and a target. Immutable.
  *
- * @param databases by number; none for all that have keys
- * @param maxKeysPerSecond keys per second at the most; 0 for no limit
- * @param maxReportedKeys how many differing keys, and how many unsettled ones, are named at most
- * @param settleTimeout how long a key may take to settle
- * @param fieldExpiry whether the expiry times of hash fields count
+ * @param databases the database numbers; empty for all that have keys
+ * @param maxKeysPerSecond 0 for no limit
+ * @param maxReportedKeys how many differing keys, and how many undecided keys, the result lists at most
+ * @param settleTimeout how long a key may keep changing before it is reported as undecided
+ * @param map maps the source's databases and key names to the target's
+ * @param fieldExpiry whether the expiry times of hash fields are compared
  * @param isTargetShared whether the target may have function libraries of other sources
- * @param slots only keys whose names at the source have these slots are compared; must not be changed
+ * @param slots only keys whose source names hash to these slots are compared; must not be modified
  */
 record VerifySettings(
         Deployment source,
@@ -37,7 +38,7 @@ record VerifySettings(
         BitSet slots,
         VerifyListener listener) {
 
-    /** The same settings, in those of their slots that are among these. */
+    /** Returns these settings with the slots restricted to the given set. */
     VerifySettings inSlots(BitSet others) {
         BitSet both = (BitSet) slots.clone();
         both.and(others);
@@ -61,7 +62,7 @@ record VerifySettings(
         return map.renamesKeys() ? SlotSets.all() : slots;
     }
 
-    /** About how many of so many keys are in its slots. */
+    /** Estimates how many of the given number of keys are in the compared slots. */
     long estimateInSlots(long keys) {
         return (long) ((double) keys * slots.cardinality() / KeySlot.COUNT);
     }

@@ -18,14 +18,15 @@ class ReadAheadTest {
             """)
     void aFartherServerIsAskedForMoreAtOnceUpToALimit(long millis, long heap, int pages, int perScan, int batches) {
         RoundTripTime distance = new RoundTripTime(millis);
-        assertThat(ReadAhead.pages(distance)).isEqualTo(pages);
+        assertThat(ReadAhead.pagesPerRoundTrip(distance)).isEqualTo(pages);
         assertThat(ReadAhead.pagesPerScan(distance)).isEqualTo(perScan);
-        assertThat(ReadAhead.batches(distance, 1, heap << 20)).isEqualTo(batches);
+        assertThat(ReadAhead.maxConcurrentBatches(distance, 1, heap << 20)).isEqualTo(batches);
     }
 
     @ParameterizedTest(name = "{0} shards and cores, a heap of {1} MB")
     @CsvSource({"2, 256, 6", "16, 256, 16", "64, 256, 32", "64, 40, 6"})
     void moreShardsAndCoresGetMoreBatchesAsFarAsTheHeapGoes(int busy, long heap, int batches) {
-        assertThat(ReadAhead.batches(RoundTripTime.ZERO, busy, heap << 20)).isEqualTo(batches);
+        assertThat(ReadAhead.maxConcurrentBatches(RoundTripTime.ZERO, busy, heap << 20))
+                .isEqualTo(batches);
     }
 }

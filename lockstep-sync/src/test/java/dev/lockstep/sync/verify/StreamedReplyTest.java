@@ -26,7 +26,7 @@ class StreamedReplyTest {
             }
 
             @Override
-            public void onNumber(long number, int depth, int index) {
+            public void number(long number, int depth, int index) {
                 seen.add(depth + "." + index + ":" + number);
             }
 

@@ -102,20 +102,20 @@ public final class AdminConnection {
                                 .thenCompose(paused -> withRetries(command, attempt + 1)));
     }
 
-    /** Sends a command whose reply is one text. Commands that are sent one after another arrive in that order while no connection is lost. */
+    /** Sends a command with a string reply, without blocking. Commands arrive in the order sent, unless the connection is lost. */
     public CompletableFuture<String> send(String... command) {
         return send(new TextOutput(), command);
     }
 
-    /** As {@link #send}, for a reply of texts. */
+    /** As {@link #send}, for an array reply. */
     public CompletableFuture<List<String>> sendForList(String... command) {
         return send(new ValueListOutput<>(UTF8), command);
     }
 
     /**
-     * Sends a command and waits for its reply, one text.
+     * Sends a command and waits for its string reply.
      *
-     * @throws RedisException if the server refuses, does not answer in time, or cannot be reached
+     * @throws RedisException if the server replies with an error, times out, or cannot be reached
      */
     public String execute(String... command) {
         return executeRetryingUnsent(() -> send(command), command);
@@ -126,7 +126,7 @@ public final class AdminConnection {
         return executeRetryingUnsent(() -> send(new MapOutput<>(UTF8), command), command);
     }
 
-    /** As {@link #execute}, for a reply of texts. */
+    /** As {@link #execute}, for an array reply. */
     public List<String> executeForList(String... command) {
         return executeRetryingUnsent(() -> sendForList(command), command);
     }
@@ -151,7 +151,7 @@ public final class AdminConnection {
         return connection().thenCompose(open -> dispatch(open.async(), output, command));
     }
 
-    /** Sends a command whose reply is one text. */
+    /** Sends a command with a string reply. */
     public static CompletableFuture<String> dispatchForText(
             RedisAsyncCommands<String, String> commands, String... command) {
         return dispatch(commands, new TextOutput(), command);
@@ -244,7 +244,7 @@ public final class AdminConnection {
                 : old.thenCompose(StatefulRedisConnection::closeAsync).exceptionally(neverOpened -> null);
     }
 
-    /** A status, a text or a number. */
+    /** Decodes a status, bulk string or integer reply as a string. */
     private static final class TextOutput extends CommandOutput<String, String, String> {
         TextOutput() {
             super(UTF8, "");

@@ -15,8 +15,8 @@ public final class PollBudget {
     public static final long MAX_DIAL_DELAY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /**
-     * For how long a connection stays open that has found the wrong server. A load balancer that picks the server with the fewest
-     * connections would otherwise pick the same one for ever.
+     * How long a connection that reached the wrong server is kept open. If it were closed at once, a least-connections load balancer would
+     * pick the same server every time.
      */
     public static final long MISMATCH_LINGER_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -38,9 +38,11 @@ public final class PollBudget {
     private PollBudget() {}
 
     /**
-     * The nanoseconds between two polls of a node whose shard has no primary.
+     * The interval between polls of a node whose shard has no primary. While calls wait, polling is fast at first and slower later. Without
+     * waiting calls, it is fast only in the first second, to notice a planned switchover.
      *
-     * @param outageNanos for how long the primary has not answered. The first second is quick also without calls, for a switchover
+     * @param outageNanos for how long the primary has not answered
+     * @param connections the server's connection count before the outage
      */
     public static long pollIntervalNanos(long outageNanos, boolean hasWaitingCalls, int connections) {
         long desiredNanos = hasWaitingCalls || outageNanos < SECOND_NANOS

@@ -99,7 +99,10 @@ public final class Call {
     /** When the call times out. Moves earlier if a durable write has its own limit for the confirmation. */
     public volatile long deadlineNanos;
 
-    /** Whether a proxy's backends have answered other calls since they left this one unanswered. Another retry would only add load. */
+    /**
+     * Whether this read must not be retried if a proxy's backend leaves it unanswered again. Set when the backend answers other calls,
+     * which suggests that the read itself is too slow.
+     */
     public volatile boolean lastTryAtProxy;
 
     /** Whether the codec is known to decode any bytes. If not, the reply is recorded first, and decoded where a failure is safe. */
@@ -110,7 +113,7 @@ public final class Call {
     /** Says why the call is unsent, if its destination cannot know; null for nearly all calls. */
     public volatile @Nullable Supplier<String> waitReason;
 
-    /** The session's pending writes, while this call is counted among them; null otherwise. */
+    /** The session's registry of unanswered writes, while this call is registered there; null otherwise. */
     private volatile @Nullable PendingWrites counted;
 
     private KeyBuckets pendingBuckets;
@@ -158,8 +161,8 @@ public final class Call {
     public long nextRerouteAgeNanos;
 
     /**
-     * The unresponsive primary on which an attempt was last abandoned. That happens only once there, since this read may be the slow
-     * command.
+     * The unresponsive primary on which this read was last abandoned in order to retry it elsewhere. A read is abandoned only once for each
+     * primary, since the read itself may be what makes the server slow.
      */
     public @Nullable NodeAddress abandonedOn;
 
@@ -215,10 +218,11 @@ public final class Call {
         this.timeoutNanos = policy.timeoutNanos();
         this.deadlineNanos = nowNanos + timeoutNanos;
         this.caller = Thread.currentThread();
-        this.blockedEventLoop = caller instanceof FastThreadLocalThread && isWaitedFor(command) ? caller : null;
+        this.blockedEventLoop = caller instanceof FastThreadLocalThread && isSynchronous(command) ? caller : null;
     }
 
-    private static boolean isWaitedFor(RedisCommand<?, ?, ?> command) {
+    /** Whether the caller blocks until the reply arrives. The synchronous API wraps its commands in a {@link Waited}. */
+    private static boolean isSynchronous(RedisCommand<?, ?, ?> command) {
         return CommandWrapper.unwrap(command, Waited.class) != null;
     }
 
@@ -261,10 +265,12 @@ public final class Call {
 
     /** Makes the thread's reads of these keys follow this write to the primary, until the write has ended. */
     public void countAsPendingWrite() {
+        // A single synchronous command (isAlone) is not registered, since its thread cannot read before the command
+        // returns.
         if (counted == null && !(command instanceof Waited waited && waited.isAlone())) {
             if (isFromEventLoop() && isScript() && !keys().isEmpty()) {
-                pendingBuckets =
-                        KeyBuckets.ofDeclaredKeys(command, request); // or it would hold back all requests of the loop
+                // by default a script covers all keys, and would affect every read of this event loop
+                pendingBuckets = KeyBuckets.ofDeclaredKeys(command, request);
             }
             PendingWrites pending = policy.floors().pendingWrites;
             pending.add(caller, pendingBuckets);
@@ -287,6 +293,7 @@ public final class Call {
         }
     }
 
+    /** Whether the calling thread has an unanswered write to this read's keys, which the read must not overtake. */
     public boolean followsPendingWrite() {
         return !coalesced && policy.floors().pendingWrites.hasWriteTo(caller, buckets);
     }
@@ -461,7 +468,10 @@ public final class Call {
                 && command.completeExceptionally(exceptionFor(UNSENT, when, waitReason));
     }
 
-    /** The fence runs before the caller learns of the failure, so that the caller's next write cannot be overtaken. */
+    /**
+     * Registers the fence: an action that kills the call's dedicated connection if the call ends without a reply. It runs before the caller
+     * learns of the failure, so that this command cannot execute after the caller's next write.
+     */
     public synchronized void fenceIfUnanswered(Runnable action) {
         fence = action;
     }

@@ -39,7 +39,7 @@ public final class DeadlineSweeper {
     private final Scheduler scheduler;
     private final @Nullable Limiter limiter;
 
-    /** Takes ended calls out of the queues in which they count against a limit. */
+    /** Runs after calls have timed out, to remove them from the bounded queues in which they waited. */
     private final Runnable afterExpiry;
 
     private final AtomicReferenceArray<@Nullable Call> stackHeads = new AtomicReferenceArray<>(STRIPES);
@@ -54,7 +54,7 @@ public final class DeadlineSweeper {
 
     private volatile long sweptAtNanos;
 
-    /** Written only by the timer thread. */
+    /** Whether a sweep is scheduled after {@link #SLOW_SWEEP_NANOS}. Written only by the timer thread. */
     private volatile boolean slowSweepPlanned;
 
     public DeadlineSweeper(Scheduler scheduler, Runnable afterExpiry, @Nullable Limiter limiter) {
@@ -66,11 +66,11 @@ public final class DeadlineSweeper {
 
     public void add(Call call) {
         add(call, call);
-        expireIfShort(call);
+        scheduleExpiryIfShort(call);
     }
 
-    /** The next sweep would come too late for a call with so little time. */
-    private void expireIfShort(Call call) {
+    /** Gives a call with a very short timeout its own timer, since the next sweep would come too late. */
+    private void scheduleExpiryIfShort(Call call) {
         long timeoutNanos = call.deadlineNanos - call.invokedAtNanos;
         if (timeoutNanos < 2 * SWEEP_INTERVAL_NANOS) {
             scheduler.schedule(timeoutNanos, () -> expire(call));
@@ -78,7 +78,7 @@ public final class DeadlineSweeper {
     }
 
     public void addAll(List<Call> calls) {
-        calls.forEach(this::expireIfShort);
+        calls.forEach(this::scheduleExpiryIfShort);
         for (int i = 1; i < calls.size(); i++) {
             calls.get(i).previousInStack = calls.get(i - 1);
         }
@@ -114,7 +114,7 @@ public final class DeadlineSweeper {
         }
     }
 
-    private void sweepSlowly() {
+    private void scheduleSlowSweep() {
         if (!slowSweepPlanned) {
             slowSweepPlanned = true;
             schedule(SLOW_SWEEP_NANOS, () -> {
@@ -138,7 +138,10 @@ public final class DeadlineSweeper {
         });
     }
 
-    /** A durable call is left out, since its deadline moves earlier when the reply arrives. */
+    /**
+     * Whether the call is a blocking command that was sent and is far from its deadline. False for a write that needs confirmation by
+     * replicas, since its deadline may move earlier when the reply arrives.
+     */
     private static boolean isBlockedInServer(Call call, long nowNanos) {
         return call.sentTo != null
                 && call.deadlineNanos - nowNanos > 2 * SLOW_SWEEP_NANOS
@@ -153,11 +156,12 @@ public final class DeadlineSweeper {
         sweptAtNanos = nowNanos;
         List<Call> due = new ArrayList<>();
         synchronized (this) {
-            // While calls keep coming, sweeping on spares their callers the timer.
+            // Keep the normal interval while new calls arrive, so that their callers need not start the timer, or
+            // while an ordinary call is pending. If only blocking commands remain, use the slow interval.
             if (drainStacks() || !pending.stream().allMatch(call -> isBlockedInServer(call, nowNanos))) {
                 scheduleSweep();
             } else if (!pending.isEmpty()) {
-                sweepSlowly();
+                scheduleSlowSweep();
             }
             pending.removeIf(call -> {
                 boolean done = isDone(call);
@@ -184,7 +188,7 @@ public final class DeadlineSweeper {
         return List.copyOf(pending);
     }
 
-    /** Whether a thread that waits without a call of its own must add one, so that it is counted. */
+    /** Whether a {@link Limiter} is set. It sees only calls, so a thread that waits for something else must then add a placeholder call. */
     public boolean hasLimiter() {
         return limiter != null;
     }
@@ -207,7 +211,9 @@ public final class DeadlineSweeper {
         remaining.forEach(call -> call.abort(when, "it waited"));
     }
 
-    /** Whether the call has ended. Also claims a call that its caller has cancelled, since nothing else does. */
+    /**
+     * Whether the call has ended. For a call that its caller has cancelled, {@code claim()} also records the end, since nothing else does.
+     */
     private static boolean isDone(Call call) {
         boolean done = call.isDone();
         if (done) {
@@ -216,7 +222,7 @@ public final class DeadlineSweeper {
         return done;
     }
 
-    /** Returns whether a call was added since the last time. */
+    /** Moves the new, incomplete calls to {@code pending}. Returns whether any call was added since the last drain. */
     @GuardedBy("this")
     private boolean drainStacks() {
         boolean added = false;

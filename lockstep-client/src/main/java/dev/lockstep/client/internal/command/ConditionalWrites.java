@@ -38,6 +38,7 @@ public final class ConditionalWrites {
     }
 
     private static boolean hasMsetexOption(EncodedRequest request, String option) {
+        // The options follow numkeys and the key-value pairs.
         return hasOption(
                 request,
                 1 + 2 * KeySpec.COUNTED_PAIRS.keyPositions(request.arguments()).size(),

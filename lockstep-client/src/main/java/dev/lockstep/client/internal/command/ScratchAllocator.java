@@ -19,6 +19,7 @@ final class ScratchAllocator extends AbstractByteBufAllocator {
 
     ScratchAllocator() {
         super(false);
+        // A new buffer has a reference count of 1. Releasing it marks it as free.
         argumentBuffer.release();
         commandBuffer.release();
     }
@@ -45,7 +46,10 @@ final class ScratchAllocator extends AbstractByteBufAllocator {
                 : new UnpooledHeapByteBuf(this, initialCapacity, maxCapacity);
     }
 
-    /** One large value gets the room that it needs. Otherwise the buffer grows by half, where Netty would copy it again for each 4 MiB. */
+    /**
+     * Grows a large buffer to the required size plus some slack, or by half if that is more. Netty's default grows in steps of 4 MiB, and
+     * so would copy a large command many times.
+     */
     @Override
     public int calculateNewCapacity(int minCapacity, int maxCapacity) {
         return minCapacity <= MAX_RETAINED_BYTES

@@ -77,9 +77,11 @@ public final class GroupCommit {
 
     private volatile boolean hasWaitingWrites; // written under the lock
 
+    /** The group that new writes join, by required number of replicas. Its position is not known yet. */
     @GuardedBy("this")
     private final Map<Integer, Group> accumulatingByReplicaCount = new HashMap<>();
 
+    /** The groups with a known position that wait for replicas, by required number of replicas, lowest offset first. */
     @GuardedBy("this")
     private final Map<Integer, PriorityQueue<Group>> waitingByReplicaCount = new TreeMap<>();
 
@@ -162,6 +164,7 @@ public final class GroupCommit {
         }
     }
 
+    /** Delivers the replies of the groups that enough replicas have reached, and polls the replicas that are still behind. */
     private void confirmWrites(List<ReplicaRouter.ReplicaStatus> statuses) {
         List<Group> confirmed = new ArrayList<>();
         long targetOffset;

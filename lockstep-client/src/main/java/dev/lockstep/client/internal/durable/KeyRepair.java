@@ -74,7 +74,10 @@ final class KeyRepair {
         primary.onRepairDue();
     }
 
-    /** Sends the deletions that are not under way yet. Returns whether all keys are deleted. Runs under the lane's lock. */
+    /**
+     * Sends the deletions that are not in flight yet, and returns whether all keys are deleted. The {@link PrimaryLane} calls this under
+     * its lock, in response to {@code onRepairDue()}.
+     */
     synchronized boolean sendOn(NodeLink link) {
         Map<Integer, List<ByteBuffer>> bySlot = new LinkedHashMap<>();
         for (ByteBuffer key : unsentKeys) {
@@ -94,6 +97,8 @@ final class KeyRepair {
         }
         boolean done = pendingDeletions == 0;
         if (done && shard.history.isRepairing()) {
+            // From now on, a replica may answer reads once it has reached the primary's current position, and so has
+            // the deletions.
             shard.history.endRepair(primary.currentMark());
         }
         return done;
@@ -129,7 +134,8 @@ final class KeyRepair {
             }
             if (error == null) {
                 shard.counters.keysRepaired.add(keys.size());
-                // If the next failover loses this deletion, the keys have their old values again.
+                // Track the deletion like any write, at its replication position (mark): if the next failover loses
+                // it, the old values return.
                 lostWrites.recordWrite(
                         attempt.mark,
                         EncodedRequest.of(CommandType.UNLINK, keys),

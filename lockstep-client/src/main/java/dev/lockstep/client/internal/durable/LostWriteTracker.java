@@ -25,8 +25,9 @@ import org.jspecify.annotations.Nullable;
  * Detects the acknowledged writes of a shard that a failover has lost, reports them, and starts the deletion (repair) of their keys. Writes
  * stay in a journal until all promotable replicas have them.
  *
- * <p>A write's mark resolves to its replication position. The write is lost if that position is outside the new primary's lineage (its
- * replication ID and ancestors).
+ * <p>Each write has a {@link PositionMark}: a placeholder for its replication position (replication ID and offset), which the primary's
+ * next {@code INFO replication} fills in. The write is lost if that position is outside the new primary's lineage (its replication ID and
+ * the IDs that it descends from).
  */
 public final class LostWriteTracker {
 
@@ -78,15 +79,15 @@ public final class LostWriteTracker {
         }
     }
 
-    /** The same for a write that needs no call, such as the UNLINK of a repair. */
+    /** Records a write given as an encoded command. Also used for the client's own writes, such as the UNLINK of a repair. */
     void recordWrite(@Nullable PositionMark mark, EncodedRequest request, KeySpec spec, RepairPolicy policy) {
         boolean invalidates = policy == RepairPolicy.INVALIDATE;
         if (mark == null) {
             reportLostAtOnce(request, spec, invalidates);
             return;
         }
-        // No write is ever confirmed without a replica. The journal then keeps keys only for a listener or for
-        // INVALIDATE, and it is expected to fill up.
+        // Without a replica, writes never leave the journal as replicated, so an overflow is normal and is not
+        // reported. Keys are then stored only if a listener or the policy INVALIDATE needs them.
         boolean neverHadReplicas = !replicas.everHadReplicas();
         if (neverHadReplicas && !invalidates && !shard.events.hasLostWritesListener()) {
             journal.addWithoutKeys(mark);
@@ -111,7 +112,10 @@ public final class LostWriteTracker {
                 : "Give it more room (journalBytes), or see why a replica does not keep up";
     }
 
+    /** Reports a write as possibly lost, because the node that executed it is no longer the primary. */
     private void reportLostAtOnce(EncodedRequest request, KeySpec spec, boolean invalidates) {
+        // A temporary journal builds the report. A mark resolved with null has an unknown position, which counts as
+        // possibly lost. The constructor's arguments only order marks, and do not matter here.
         PositionMark markWithoutPosition = new PositionMark(-1, 0);
         markWithoutPosition.resolve(null);
         WriteJournal singleWriteJournal = new WriteJournal(Long.MAX_VALUE);
@@ -162,6 +166,8 @@ public final class LostWriteTracker {
                 .mapToLong(ReplicaRouter.ReplicaStatus::appliedOffset)
                 .min()
                 .orElse(-1);
+        // removeConfirmed() returns true if writes remain. An offset of -1 (no replica, or an unknown offset) removes
+        // nothing.
         return !journal.removeConfirmed(minOffset, lineage);
     }
 

@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
  * A bounded journal of a shard's acknowledged writes that are not yet known to be on every promotable replica, and that a failover could
  * therefore lose. Thread-safe.
  *
- * <p>A write's mark resolves to its replication position. The write survives a failover if that position is in the new primary's lineage
- * (its replication ID and ancestors).
+ * <p>Each write has a {@link PositionMark}: a placeholder for its replication position, which the primary's next INFO fills in. The write
+ * survives a failover if that position is in the new primary's lineage (its replication ID and the IDs that it descends from).
  */
 final class WriteJournal {
     /* The journal stores only each write's keys: a few dozen bytes, and no object. The writes of a batch share a mark. A batch is removed
@@ -88,7 +88,10 @@ final class WriteJournal {
     @GuardedBy("this")
     private long evictedCount;
 
-    /** Covers the evicted writes. It may be later than some batches, since replies on several connections come in any order. */
+    /**
+     * The latest mark of any evicted write; null if there is none. It may be later than batches that are still here, since replies on
+     * several connections arrive in any order.
+     */
     @GuardedBy("this")
     private @Nullable PositionMark evictedUpTo;
 
@@ -99,7 +102,11 @@ final class WriteJournal {
         this.maxBytes = maxBytes;
     }
 
-    /** Records an acknowledged write. Returns how many keys were evicted to make room. */
+    /**
+     * Records an acknowledged write, and returns how many keys were evicted to make room.
+     *
+     * @param invalidates whether the write's keys must be deleted if the write is lost
+     */
     synchronized long add(PositionMark mark, EncodedRequest request, KeySpec spec, boolean invalidates) {
         Batch batch = batches.peekLast();
         if (batch == null || batch.mark != mark) {
@@ -186,6 +193,8 @@ final class WriteJournal {
                 iterator.remove();
             }
         }
+        // Two kinds of writes can be lost although their keys are no longer here: evicted writes, and writes that all
+        // replicas had confirmed.
         Position evictedPosition = evictedUpTo == null ? null : evictedUpTo.position();
         long lostEvictedCount = evictedPosition != null && lineage.contains(evictedPosition) ? 0 : evictedCount;
         if (lostEvictedCount > 0) {

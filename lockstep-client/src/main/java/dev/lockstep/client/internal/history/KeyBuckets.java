@@ -13,7 +13,7 @@ import java.util.stream.IntStream;
  */
 public final class KeyBuckets {
 
-    /** A power of two. It is also the index that stands for all keys. */
+    /** The number of buckets, a power of two. Used as an index, this value stands for all keys. */
     static final int COUNT = 1024;
 
     public static final KeyBuckets ALL = new KeyBuckets(COUNT);

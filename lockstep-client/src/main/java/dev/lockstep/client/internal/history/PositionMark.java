@@ -30,7 +30,9 @@ public final class PositionMark {
     final ReadFloor.Cell sharedCell = new ReadFloor.Cell(this, null);
 
     private long reportedAtNanos;
+    /** Whether a reply of the server resolved the mark. Only then is {@code reportedAtNanos} valid. */
     private boolean reported;
+
     private volatile @Nullable Position position; // written after the two fields above
     private volatile boolean resolved;
     private @Nullable List<Runnable> callbacks;

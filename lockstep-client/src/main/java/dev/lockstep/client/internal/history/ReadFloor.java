@@ -38,13 +38,13 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
      * deferred until the session uses the shard.
      *
      * @param importedAtNanos when the session imported the token
-     * @param requiresCurrent whether reads require the primary's position as of that time
+     * @param requiresPrimaryPosition whether reads require the primary's position as of that time
      * @param claimed the token's position, which may be forged and so beyond the primary's
      * @param pendingMark the mark whose resolution completes the check; null until the check starts
      */
     private record TokenCheck(
             long importedAtNanos,
-            boolean requiresCurrent,
+            boolean requiresPrimaryPosition,
             @Nullable Position claimed,
             @Nullable PositionMark pendingMark) {}
 
@@ -107,18 +107,21 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
     }
 
     /** Records that an imported token's position, or its lack of one, must be validated by {@link #checkToken}. */
-    public void deferTokenCheck(boolean requiresCurrent, long nowNanos) {
+    public void deferTokenCheck(boolean requiresPrimaryPosition, long nowNanos) {
         tokenCheck.updateAndGet(before -> new TokenCheck(
                 nowNanos,
-                requiresCurrent || (before != null && requiresCurrent(before)),
+                requiresPrimaryPosition || (before != null && requiresPrimaryPosition(before)),
                 cells.get(allKeysIndex).replicaPosition(),
                 null));
     }
 
-    /** A position outside the lineage may come from a primary that this client does not know yet. */
-    private boolean requiresCurrent(TokenCheck check) {
+    /**
+     * Whether reads must wait for the primary's current position. That is also necessary if the token's position is outside the lineage,
+     * since it may come from a primary that this client does not know yet.
+     */
+    private boolean requiresPrimaryPosition(TokenCheck check) {
         Lineage lineage = shard.lineageForReads();
-        return check.requiresCurrent
+        return check.requiresPrimaryPosition
                 || (check.claimed != null && (lineage == null || !lineage.contains(check.claimed)));
     }
 
@@ -138,13 +141,15 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
         if (deferred == null || deferred.pendingMark != null) {
             return null;
         }
-        if (!requiresCurrent(deferred)
+        // No INFO is needed if the primary is already known to have reached the token's position.
+        if (!requiresPrimaryPosition(deferred)
                 && (deferred.claimed == null || shard.samples().hasReached(deferred.claimed, shard.lineage()))) {
             tokenCheck.compareAndSet(deferred, null);
             return null;
         }
         PositionMark mark = currentPosition.get();
-        TokenCheck running = new TokenCheck(deferred.importedAtNanos, deferred.requiresCurrent, deferred.claimed, mark);
+        TokenCheck running =
+                new TokenCheck(deferred.importedAtNanos, deferred.requiresPrimaryPosition, deferred.claimed, mark);
         if (!tokenCheck.compareAndSet(deferred, running)) {
             return null;
         }
@@ -153,15 +158,16 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
             if (position != null && running.claimed != null) {
                 capClaimedPosition(running.claimed, position);
             }
-            if (position != null && requiresCurrent(running)) {
+            if (position != null && requiresPrimaryPosition(running)) {
                 raise(allKeysIndex, mark);
             }
+            // If the primary reported no position, the check is deferred again.
             tokenCheck.compareAndSet(running, position == null ? deferred : null);
         });
         return mark;
     }
 
-    /** No true position is beyond the primary's, so a forged token can require no more than that. */
+    /** Lowers a token's position to the primary's, so that a forged token cannot make reads wait for an offset that does not exist. */
     private void capClaimedPosition(Position claimed, Position primaryPosition) {
         Lineage lineage = shard.lineage();
         if (lineage != null && !lineage.reaches(primaryPosition, claimed)) {
@@ -204,7 +210,7 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
     @Nullable
     public PositionMark unresolvedMark(KeyBuckets keys) {
         TokenCheck check = tokenCheck.get(); // first, since a check raises the cell before it ends
-        if (check != null && requiresCurrent(check)) {
+        if (check != null && requiresPrimaryPosition(check)) {
             return check.pendingMark == null ? PositionMark.UNKNOWN : check.pendingMark;
         }
         for (int i = cellCount(keys) - 1; i >= 0; i--) {
@@ -229,12 +235,17 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
         return highest;
     }
 
+    /**
+     * Whether a near cache's latest heartbeat reply (report) includes everything that the session has seen of the keys. Positions are
+     * compared where they exist. If the endpoint reports none, or its offset does not advance with writes, the heartbeat must have been
+     * sent after the session's last mark was resolved.
+     */
     @Override
     public boolean isCoveredBy(TrackingPeriod.Report report, KeyBuckets keys) {
         Position position = report.position();
         Lineage lineage = report.lineage();
         TokenCheck check = tokenCheck.get();
-        if (check != null && requiresCurrent(check) && report.requestedAtNanos() - check.importedAtNanos <= 0) {
+        if (check != null && requiresPrimaryPosition(check) && report.requestedAtNanos() - check.importedAtNanos <= 0) {
             return false;
         }
         for (int i = cellCount(keys) - 1; i >= 0; i--) {
@@ -262,6 +273,7 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
         return 1 + (allKeysIndex == 0 || keys.isAll() ? allKeysIndex : keys.indexes.length);
     }
 
+    /** One of the cells that a read depends on. Ordinal 0 is the cell for all keys, and the cells of the keys' buckets follow. */
     private Cell cell(KeyBuckets keys, int ordinal) {
         if (ordinal == 0) {
             return cells.get(allKeysIndex);
@@ -276,7 +288,7 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
         }
     }
 
-    /** Returns the cell as it is afterwards. */
+    /** Reports and resets the positions of one cell that the current lineage has lost. Returns the updated cell. */
     private Cell rebase(int bucket) {
         Cell cell = cells.get(bucket); // first, or a cell of a newer lineage would look lost
         Lineage lineage = shard.lineage();

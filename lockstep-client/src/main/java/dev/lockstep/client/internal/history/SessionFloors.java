@@ -10,7 +10,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One session's {@link ReadFloor} for each shard: the lowest replication position that it may read from, given what it has read and
- * written. The client's default views share one instance. Thread-safe.
+ * written. All calls without an explicit session (the client's default views) share one instance. Thread-safe.
+ *
+ * <p>A {@link PositionMark} is a placeholder for the position of a reply, which the primary's next INFO fills in. A {@link ShardHistory}
+ * holds a shard's replication state, and identifies the shard here.
  */
 public final class SessionFloors {
 
@@ -26,7 +29,9 @@ public final class SessionFloors {
     public final PendingWrites pendingWrites = new PendingWrites();
 
     final RollbackListener listener;
+    /** The shared floors, if this session's writes must also raise them and its reads must also respect them; null otherwise. */
     private final @Nullable SessionFloors joined;
+
     private final boolean shared;
     private final Map<ShardHistory, ReadFloor> byShard = new ConcurrentHashMap<>();
     private volatile boolean written;
@@ -91,9 +96,13 @@ public final class SessionFloors {
         return byShard.get(shard);
     }
 
-    /** Records a write. {@code mark} resolves to its position, and is null if the server is no longer the primary. */
+    /**
+     * Records that the session has written, and raises the joined floors. The caller raises the session's own floor.
+     *
+     * @param mark the write's position; null if the server is no longer the primary
+     */
     public void recordWrite(KeyBuckets keys, @Nullable PositionMark mark, ShardHistory shard) {
-        if (!written) { // all callers share this field, and each write to it costs a fence
+        if (!written) { // avoids a contended volatile write for every call
             written = true;
         }
         if (joined != null && mark != null) {

@@ -33,7 +33,9 @@ public final class ShardHistory {
     private final Set<ReadFloor> sessionFloors =
             Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
     private volatile @Nullable Lineage lineage;
+    /** A replica's lineage, used for reads if the client starts while the shard has no primary. */
     private volatile @Nullable Lineage provisionalLineage;
+
     private volatile boolean noReplicationInfo;
 
     // According to the topology, which may be ahead of the client's connection.
@@ -46,7 +48,10 @@ public final class ShardHistory {
     /** A replica below this mark may lack keys of the most recently imported slot. */
     private final AtomicReference<@Nullable PositionMark> slotImportMark = new AtomicReference<>();
 
-    /** A replica below this mark may still have keys that a repair has deleted, or lack what a demoted primary has shown. */
+    /**
+     * A replica below this mark may still have keys that a repair (the deletion of keys with lost writes) has removed, or may lack data
+     * that was read from a demoted primary.
+     */
     private final AtomicReference<@Nullable PositionMark> requiredMark = new AtomicReference<>();
 
     /** True from a lineage change until its lost writes are known. */
@@ -100,7 +105,7 @@ public final class ShardHistory {
     public Lineage agreedLineage() {
         NodeAddress primary = topologyPrimary;
         Lineage current = lineage;
-        // One address may stand for both primaries.
+        // Compare the replication ID too, since the old and the new primary may have the same address.
         boolean same = current != null && current.history().equals(topologyHistory);
         return same && primary != null && primary.equals(connectedPrimary) ? current : null;
     }
@@ -122,6 +127,7 @@ public final class ShardHistory {
             HistoryGraph privateGraph = new HistoryGraph();
             String parent = replica.parentHistory();
             if (parent != null) {
+                // parentCut() is the offset at which the replica's history branched from its parent.
                 privateGraph.continues(replica.position().history(), parent, replica.parentCut());
             }
             provisionalLineage = new Lineage(replica.position(), privateGraph);
@@ -176,6 +182,8 @@ public final class ShardHistory {
             if (before != null && before.history().equals(history)) {
                 return;
             }
+            // Record the new ID's ancestry. learnRenaming() covers a process that has changed its ID without losing
+            // data.
             graph.learnRenaming(previous, info);
             graph.learn(info);
             samples.clear();
@@ -192,7 +200,7 @@ public final class ShardHistory {
         }
     }
 
-    /** The shard serves one more slot from this mark on. */
+    /** Records that the shard has imported a slot. Replicas must reach this mark to have the slot's keys. */
     public void onSlotImported(PositionMark currentMark) {
         slotImportMark.accumulateAndGet(currentMark, ShardHistory::later);
     }
@@ -215,7 +223,10 @@ public final class ShardHistory {
         requiredMark.accumulateAndGet(mark, ShardHistory::later);
     }
 
-    /** Replaces a mark that no replica can reach: the primary has refused its INFO, or has lost its position without a new link. */
+    /**
+     * Replaces each mark of the replica floor that no replica can ever reach: its position is unknown because the primary refused INFO, or
+     * is no longer in the lineage although the connection stayed open.
+     */
     public void replaceUnreachableMarks(Supplier<PositionMark> currentMark) {
         if (isUnreachable(slotImportMark.get())) {
             onSlotImported(currentMark.get());

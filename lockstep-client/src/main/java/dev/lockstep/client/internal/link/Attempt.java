@@ -139,11 +139,11 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
     /** The parsed reply to {@link #info}; null if the server refused it, or reports no replication ID. */
     @Nullable
     public ReplicationInfo replicationInfo() {
-        return standing().info();
+        return replicationState().info();
     }
 
     /** The role and replication state in the reply to {@link #info}. */
-    public Standing standing() {
+    public Standing replicationState() {
         @Nullable Object text = output.get();
         return Standing.of(error() != null || text == null ? null : text.toString());
     }
@@ -200,6 +200,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
     /** Whether the reply would be the same if the key, or one of the keys, did not exist. */
     public boolean mayIndicateMissingKey() {
         if (recording != null) {
+            // An empty or zero reply, an MGET with a nil element, or what TYPE and BITPOS return for a missing key.
             return recording.isBare()
                     || (hasType(CommandType.MGET) && recording.hasGap())
                     || (hasType(CommandType.TYPE) && recording.startsWith("none"))
@@ -240,7 +241,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
     @Override
     public void complete() {
         if (decodeFailure != null) {
-            return; // the link knows of this reply already
+            return; // completeExceptionally() has already passed this reply to the link
         }
         boolean first = !completed;
         completed = true;
@@ -253,7 +254,8 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
             return false;
         }
         if (call != null && recording == null && isOutputTypeMismatch(cause)) {
-            // If Lettuce records latencies, its wrapper passes on no complete() after this.
+            // The reply has arrived, but has the wrong type for its output. Pass it on now: with latency metrics
+            // enabled, Lettuce does not call complete() after this.
             decodeFailure = cause;
             completed = true;
             link.onReply(this, true);
@@ -292,6 +294,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
 
     @Override
     public ProtocolKeyword getType() {
+        // Internal commands share one placeholder type, which sets them apart from the application's commands.
         return callback == null ? command.getType() : OwnQuestion.OWN;
     }
 

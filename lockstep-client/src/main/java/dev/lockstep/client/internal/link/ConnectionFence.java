@@ -19,10 +19,12 @@ public final class ConnectionFence {
      * Without a run ID, nobody knows whether a new connection has reached the same process, and an ID might name a stranger's
      * connection. There is no fence then. */
 
+    /** The map key which records that a write went unanswered on a server without a run ID. */
     private static final String UNKNOWN_PROCESS = "";
 
     private static final int MAX_PROCESSES = 64;
 
+    /** The connections that still have to be killed, by the run ID of their server. */
     private final Map<String, Set<LinkIdentity>> unfencedByRunId = new LinkedHashMap<>() {
         @Override
         protected boolean removeEldestEntry(Map.Entry<String, Set<LinkIdentity>> eldest) {
@@ -48,6 +50,8 @@ public final class ConnectionFence {
         Set<LinkIdentity> oldLinks;
         boolean allIdentified;
         synchronized (this) {
+            // If the new link or an old one has no run ID, the two may share a server, but no kill is safe. The result
+            // is then false, and the entries concerned are dropped so that this is reported only once.
             allIdentified = runId == null ? unfencedByRunId.isEmpty() : !unfencedByRunId.containsKey(UNKNOWN_PROCESS);
             oldLinks = runId == null ? null : unfencedByRunId.remove(runId);
             unfencedByRunId.keySet().removeIf(process -> runId == null || process.equals(UNKNOWN_PROCESS));
@@ -62,14 +66,14 @@ public final class ConnectionFence {
     }
 
     private CompletableFuture<Boolean> kill(NodeLink link, LinkIdentity former) {
-        LinkIdentity.KillFilter handle = former.killFilter();
-        if (handle == null) {
+        LinkIdentity.KillFilter killFilter = former.killFilter();
+        if (killFilter == null) {
             return CompletableFuture.completedFuture(false);
         }
-        String peer = handle.peer();
+        String peer = killFilter.peer();
         Object[] filters = peer == null
-                ? new Object[] {"KILL", "ID", handle.id()}
-                : new Object[] {"KILL", "ID", handle.id(), "ADDR", peer};
+                ? new Object[] {"KILL", "ID", killFilter.id()}
+                : new Object[] {"KILL", "ID", killFilter.id(), "ADDR", peer};
         CompletableFuture<Boolean> killed = new CompletableFuture<>();
         Attempt.Callback callback = new Attempt.Callback() {
             @Override

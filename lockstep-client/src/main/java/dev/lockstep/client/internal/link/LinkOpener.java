@@ -151,6 +151,7 @@ public final class LinkOpener {
                     connection,
                     loaded.thenApply(pong -> new Handshake(connection, ReachedServer.of(address, null, null), null)));
         }
+        // If the user may not run PING, repeat the handshake with INFO persistence as the loading check.
         return withConnectTimeout(
                 connection,
                 identify(address, connection, loaded)
@@ -198,6 +199,7 @@ public final class LinkOpener {
      */
     private static CompletableFuture<@Nullable String> fetchPeerAddress(
             Connection connection, ReachedServer reachedServer) {
+        // standing() is the parsed INFO replication. Its info() is null if the endpoint reports no replication ID.
         if (reachedServer.standing().info() != null) {
             return CompletableFuture.completedFuture(null);
         }
@@ -216,6 +218,8 @@ public final class LinkOpener {
 
     /** Closes the connection if the step fails, or if the server does not answer within the connect timeout. */
     private <T> CompletionStage<T> withConnectTimeout(Connection connection, CompletableFuture<T> step) {
+        // The timeout does not count pauses of this JVM. The first lambda schedules its checks on the event loop, and
+        // the second runs when it expires.
         StallAwareTimeout.start(
                 step,
                 environment.deployment().connectTimeout().toNanos(),

@@ -47,7 +47,7 @@ public final class NodeLink implements Call.QueuingLink {
         /** The oldest attempt has been unanswered for longer than the socket timeout. Repeated while that lasts. */
         void onUnresponsive(NodeLink link, long durationNanos);
 
-        /** Whether commands wait in the server, so that the link need not notice silence at once. */
+        /** Whether long waits for a reply are normal, as for blocking commands. The link then checks its timeout less often. */
         default boolean expectsSilence() {
             return false;
         }
@@ -154,8 +154,8 @@ public final class NodeLink implements Call.QueuingLink {
 
     /** Whether the error is a proxy's own, which says that its server has not answered. */
     public boolean isProxyError(@Nullable String error) {
-        // This is twemproxy's error for a backend that is loading. From a real server, which reports its role, it
-        // means something else.
+        // twemproxy returns this error while its backend is loading. From a real server it means something else.
+        // told() is the role that the endpoint reported in INFO, and is null for such a proxy.
         boolean loading = reachedServer.standing().told() == null && "ERR Invalid argument".equals(error);
         return initialReplicationInfo == null
                 && (loading || ErrorReplies.isNotForwarded(error) || ErrorReplies.isUpstreamFailure(error));
@@ -234,6 +234,7 @@ public final class NodeLink implements Call.QueuingLink {
         List<Attempt> attempts = new ArrayList<>();
         outbox.takeAll(attempts);
         if (initialReplicationInfo == null) {
+            // Without replication offsets, writes that need confirmation by replicas cannot be served.
             attempts.forEach(NodeLink::refuseIfDurable);
         }
         attempts.removeIf(attempt -> attempt.call != null && !attempt.call.markSent(address));
@@ -305,6 +306,7 @@ public final class NodeLink implements Call.QueuingLink {
         outbox.close(unsent);
         unanswered.addAll(unsent);
         List<Attempt.Callback> callbacks = new ArrayList<>();
+        // Separate the internal commands, which have callbacks, from the application's calls.
         unanswered.removeIf(attempt -> attempt.callback != null && callbacks.add(attempt.callback));
         try {
             handler.onLinkLost(this, unanswered);
@@ -370,6 +372,7 @@ public final class NodeLink implements Call.QueuingLink {
         return calls;
     }
 
+    /** Whether replies are outstanding, but no application call waits for any of them. */
     public boolean hasOnlyEndedCalls() {
         return !inFlight.isEmpty()
                 && inFlight.stream().allMatch(attempt -> attempt.call == null || attempt.call.isDone());

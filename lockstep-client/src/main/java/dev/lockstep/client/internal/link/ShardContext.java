@@ -102,7 +102,10 @@ public final class ShardContext {
         return node != null && node.reachable();
     }
 
-    /** Whether {@code holdWhenIsolated} forbids calls to this primary now. */
+    /**
+     * Whether calls must wait because {@code holdWhenIsolated} is set and this primary is isolated: it may have been replaced behind a
+     * network partition.
+     */
     public boolean isBlockedByIsolation(NodeAddress primary) {
         return environment.deployment().holdWhenIsolated() && primary.equals(topology.isolatedPrimary());
     }
@@ -132,15 +135,16 @@ public final class ShardContext {
      * Returns whether a new connection has reached the server that the topology has at its address, and reports the result to the watcher.
      */
     public boolean verifyServer(ReachedServer server, boolean asPrimary) {
-        // must precede reading the topology
-        boolean undecided = asPrimary && isStandalone() && topology.isEvaluatingCompetingPrimary();
+        // A standalone address may lead to two servers that both claim to be the primary. Neither is accepted until
+        // the watcher has chosen. This must be read before the topology, which the choice may change.
+        boolean primaryContested = asPrimary && isStandalone() && topology.isEvaluatingCompetingPrimary();
         Node node = nodeAt(server.address(), asPrimary);
         Position position = node == null ? null : node.position();
         boolean expected = node != null
                 && (!asPrimary || server.isPrimary())
                 && server.matches(node.runId(), position == null ? null : position.history());
         reportConnection(server, expected);
-        return expected && !undecided;
+        return expected && !primaryContested;
     }
 
     /** Tells the topology whether a new connection has found the right server. */
@@ -149,8 +153,8 @@ public final class ShardContext {
     }
 
     /**
-     * The delay before the next connection attempt. At the backoff's maximum it is extended to this client's share of the server's
-     * connection budget.
+     * The delay before the next connection attempt. Once the backoff has reached its maximum, the delay is at least the topology watcher's
+     * reconnect delay, which keeps many clients together from overloading the server.
      */
     public long reconnectDelayNanos(Backoff backoff, int earlierFailures) {
         long budgetNanos = topology.reconnectDelayNanos();
@@ -158,7 +162,10 @@ public final class ShardContext {
         return delayNanos < backoff.delayNanos(Integer.MAX_VALUE) ? delayNanos : Math.max(delayNanos, budgetNanos);
     }
 
-    /** The delay before the next poll of a replica's offset. It keeps doubling until it fits this client's share of the polling budget. */
+    /**
+     * The delay before the next poll of a replica's offset. It may keep doubling beyond the backoff's maximum, up to the topology watcher's
+     * poll delay, which keeps many clients together from overloading the server.
+     */
     public long pollDelayNanos(Backoff backoff, int pollsWithoutProgress) {
         long doubledNanos = backoff.unit().toNanos(backoff.initialDelay()) << Math.min(pollsWithoutProgress, 20);
         return Math.max(backoff.delayNanos(pollsWithoutProgress), Math.min(doubledNanos, topology.pollDelayNanos()));

@@ -27,7 +27,8 @@ import org.slf4j.LoggerFactory;
  * Maintains the link (connection) to a shard's primary that has {@code CLIENT TRACKING} enabled. Near (in-process) caches read through it
  * and receive its invalidations. Thread-safe.
  *
- * <p>The link exists while there are a near cache and a primary. A read that cannot use it is routed normally, and its value is not cached.
+ * <p>The link exists while there are a near cache and a primary. It follows the {@link PrimaryLane}, which maintains the connection for
+ * ordinary commands. A read that cannot use the link is routed normally, and its value is not cached.
  */
 public final class TrackedLane implements TrackingPeriod.Shard {
 
@@ -50,7 +51,9 @@ public final class TrackedLane implements TrackingPeriod.Shard {
     final Owner owner;
     private final ShardContext shard;
     private final NearCacheRegistry nearCaches;
+    /** The same as {@code link}, but null while that is unresponsive or being closed. */
     private volatile @Nullable NodeLink usableLink;
+
     private volatile @Nullable String lastWarning;
 
     @GuardedBy("this")
@@ -85,6 +88,10 @@ public final class TrackedLane implements TrackingPeriod.Shard {
         return owner.owns(slot, slotMoveCount);
     }
 
+    /**
+     * Returns whether a heartbeat reply (report) is at or past the session's read floor, the lowest replication position that the session
+     * may read from. If so, raises the floor to the report's position.
+     */
     @Override
     public boolean tryAdvanceSession(SessionFloors session, TrackingPeriod.Report report) {
         ReadFloor floor = session.forShard(shard.history);
@@ -96,12 +103,15 @@ public final class TrackedLane implements TrackingPeriod.Shard {
         return covered;
     }
 
-    /** Sends a read; false if the lane has no usable link. */
+    /**
+     * Sends a read. Returns false if there is no usable link, or while keys whose writes a failover has lost are being deleted (repaired).
+     */
     public boolean send(Call call) {
         NodeLink target = usableLink;
         if (target == null || shard.history.isRepairing()) {
             return false;
         }
+        // An unresolved mark is an earlier reply to this session whose replication position is not known yet.
         if (call.floor(shard.history).unresolvedMark(call.buckets) != null) {
             primary.trackPositionEagerly(); // no cached value can serve this session until its position is known
         }

@@ -52,7 +52,9 @@ final class TrackedLinkHandler implements NodeLink.Handler {
     /** Reads that were written together. Takes the reply to the INFO that follows them. */
     private final class Batch implements Attempt.Callback {
 
+        /** The span of unbroken invalidation delivery in which the batch was sent. Its values are valid only while that lasts. */
         final TrackingPeriod period = tracking.period();
+
         final List<Read> reads = new ArrayList<>();
 
         @Override
@@ -79,7 +81,9 @@ final class TrackedLinkHandler implements NodeLink.Handler {
         final long requestedAtNanos;
         final int slotMoveCount;
         private boolean replyReceived;
+        /** Whether the call has been completed or resubmitted, so that this handler is done with it. */
         private boolean handedOff;
+
         private long ttlMillis = TTL_UNKNOWN;
 
         Read(Attempt attempt, Call call, long requestedAtNanos) {
@@ -130,7 +134,7 @@ final class TrackedLinkHandler implements NodeLink.Handler {
 
     /** Asks the primary for its position, unless an INFO is in flight already. */
     void requestHeartbeat(NodeLink link) {
-        if (link.initialReplicationInfo != null) { // otherwise no value outlives its first lease
+        if (link.initialReplicationInfo != null) { // without a replication ID, leases are never renewed
             heartbeatDue = true;
             link.scheduleDrain();
         }
@@ -219,6 +223,7 @@ final class TrackedLinkHandler implements NodeLink.Handler {
     private void onReplicationInfo(Batch batch, ReplicationInfo info, long requestedAtNanos, NodeLink link) {
         shard.reportIfUnexpected(link.address, info, Role.PRIMARY);
         if (info.role() == Role.PRIMARY && (clusterDown || lane.primary.isIsolated())) {
+            // This primary may have been replaced behind a network partition. A null report reroutes the reads.
             completeBatch(batch, null, link); // without renewing the lease
             return;
         }

@@ -56,6 +56,8 @@ public final class Batch {
             EncodedRequest request = EncodedRequest.of(command);
             requests.add(request);
             accepted.add(call);
+            // Ordering is needed if the command may be delayed (by COMMAND INFO or by the discovery of the shards),
+            // blocks on its own connection, or is a write that could overtake an earlier replica read.
             needsOrdering |= !traits.isKnown()
                     || dispatcher.pendingDiscovery(command, request) != null
                     || traits.blocks(request)
@@ -76,6 +78,7 @@ public final class Batch {
     public List<@Nullable Object> run() {
         if (needsOrdering) {
             for (int i = 0; i < accepted.size(); i++) {
+                // true: treat the calls as a pipeline, in which no call may overtake another.
                 queue.add(dispatcher, accepted.get(i), requests.get(i), true);
             }
         } else {
@@ -84,6 +87,7 @@ public final class Batch {
                 dispatcher.dispatchAll(accepted.subList(from, to), requests.subList(from, to));
             }
         }
+        // Removes the extra count that pendingCount started with.
         onCallCompleted();
         try {
             done.await(); // each call ends within its timeout

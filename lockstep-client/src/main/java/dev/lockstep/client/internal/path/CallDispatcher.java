@@ -149,6 +149,7 @@ public final class CallDispatcher {
 
     /** Creates a call that is never sent, and fails a queued command at its deadline unless {@link #dispatchQueued} comes first. */
     Call startTimeout(RedisCommand<?, ?, ?> command, EncodedRequest request, CommandTraits traits) {
+        // -1: no slot, since this call is never routed.
         Call call = newCall(command, request, traits, -1);
         core.deadlines.add(call);
         if (routes.isClosed()) {
@@ -207,7 +208,7 @@ public final class CallDispatcher {
         return call;
     }
 
-    /** Sends the call to the given shard, or to the one that owns its slot. */
+    /** Starts the call's timeout and sends it to {@code shard}, or to the owner of its slot if {@code shard} is null. */
     public void submit(Call call, @Nullable ShardRoute shard) {
         core.deadlines.add(call);
         if (routes.isClosed()) { // checked after the add, since closing ends only the calls added before

@@ -53,6 +53,7 @@ final class CallQueue {
     @GuardedBy("this")
     private boolean draining;
 
+    /** The thread that made the call which the drain is sending. That thread's next call must not overtake it. */
     @GuardedBy("this")
     private @Nullable Thread lastDrainedThread;
 
@@ -69,10 +70,13 @@ final class CallQueue {
     void add(CallDispatcher dispatcher, RedisCommand<?, ?, ?> command, EncodedRequest request, boolean pipelined) {
         CommandTraits staticTraits = CommandTraits.of(command);
         CompletableFuture<?> discovery = dispatcher.pendingDiscovery(command, request);
+        // Fast path: nothing is queued, and the command needs no lookup and no ordering.
         if (!busy && !pipelined && discovery == null && staticTraits.isKnown() && !staticTraits.blocks(request)) {
             dispatcher.dispatchOrFail(command, request, staticTraits);
             return;
         }
+        // The entry cannot start before this future completes, so the future also waits for any discovery of the
+        // cluster's shards.
         CompletableFuture<CommandTraits> traits = staticTraits.isKnown()
                 ? CompletableFuture.completedFuture(staticTraits)
                 : lookup.traitsOf(command.getType(), request);
@@ -135,12 +139,16 @@ final class CallQueue {
                         .noneMatch(other -> !other.ended && (other.pipelined || other.thread.equals(entry.thread)));
     }
 
+    /** Whether the entry's lane is known, and any pipelined calls in flight are in that same, non-blocking lane. */
     @GuardedBy("this")
     private boolean mayStart(Entry entry) {
         return entry.traits.isDone() && (pipelinedInFlight == 0 || (lane != Lane.BLOCKING && laneOf(entry) == lane));
     }
 
-    /** A read follows earlier calls to the primary, so that alternating reads and writes do not need a round trip each. */
+    /**
+     * Chooses the entry's lane. While pipelined calls are in flight to the primary, a replica read goes there too, so that alternating
+     * reads and writes do not need a round trip each.
+     */
     @GuardedBy("this")
     private Lane laneOf(Entry entry) {
         if (entry.traits.join().blocks(entry.request)) {

@@ -128,6 +128,7 @@ public final class ClientCore {
      * @param shard the shard that the thread waits for; null for the owner of the slot
      */
     CompletableFuture<?> registerWaitingThread(int slot, @Nullable ShardRoute shard) {
+        // The command is only a placeholder, and its timeout of a day stands for none.
         var command = new AsyncCommand<>(InternalCommands.text(CommandType.MULTI));
         if (deadlines.hasLimiter()) {
             Call call = new Call(

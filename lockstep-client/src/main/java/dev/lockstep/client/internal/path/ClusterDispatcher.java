@@ -46,6 +46,7 @@ public final class ClusterDispatcher {
     void dispatch(RedisCommand<?, ?, ?> command, EncodedRequest request, CommandTraits traits) {
         KeySpec spec = KeySpec.of(command.getType());
         if (spec == KeySpec.FIRST) {
+            // A null shard routes the call to the owner of its slot.
             dispatcher.submit(dispatcher.newCall(command, request, traits, request.firstSlot()), null);
             return;
         }
@@ -58,11 +59,12 @@ public final class ClusterDispatcher {
         Map<Integer, List<Integer>> bySlot = groupBySlot(arguments, keyPositions);
         if (bySlot.size() == 1) {
             int slot = bySlot.keySet().iterator().next();
-            CommandTraits exact =
+            // A multi-key command with just one key, such as DEL k, is treated as a single-key command.
+            CommandTraits effectiveTraits =
                     keyPositions.equals(List.of(0)) && MergeStrategy.forMultiKey(command.getType()) != null
                             ? traits.withSingleKey()
                             : traits;
-            dispatcher.submit(dispatcher.newCall(command, request, exact, slot), null);
+            dispatcher.submit(dispatcher.newCall(command, request, effectiveTraits, slot), null);
         } else if (ConditionalWrites.isConditionalOnAllKeys(command.getType(), request)) {
             throw crossSlotException(command.getType(), bySlot.keySet());
         } else {
@@ -152,6 +154,10 @@ public final class ClusterDispatcher {
         return StandardCharsets.UTF_8.decode(bytes.duplicate()).toString();
     }
 
+    /**
+     * Dispatches a command without keys. SCAN goes to the shard that its cursor names, PUBLISH to a shard chosen by its channel, commands
+     * such as DBSIZE to all shards, and any other command to one shard.
+     */
     private void dispatchKeyless(
             RedisCommand<?, ?, ?> command, EncodedRequest request, CommandTraits traits, List<ByteBuffer> arguments) {
         MergeStrategy merger = MergeStrategy.forAllShards(command.getType(), arguments);

@@ -114,9 +114,10 @@ public final class CommandLookup {
     }
 
     /**
-     * Never fails. If the server does not answer, the command has no flags, and so counts as a write.
+     * Returns the command's flags from the cache, or sends {@code COMMAND INFO} through {@code sender}. The future never fails: if the
+     * server does not answer, the command has no flags, and so counts as a write.
      *
-     * @param pending the unanswered lookups of this sender, by name
+     * @param pending the unanswered lookups of this sender, by command name
      */
     CompletableFuture<Flags> flagsOf(
             ProtocolKeyword type,
@@ -132,6 +133,7 @@ public final class CommandLookup {
         CompletableFuture<Flags> shared =
                 pending.computeIfAbsent(name, absent -> cache.containsKey(name) ? null : result);
         if (shared != result) {
+            // Either another lookup is in flight and is shared, or (null) the flags are cached by now.
             return shared != null ? shared : flagsOf(type, pending, sender);
         }
         var info = new AsyncCommand<>(new Command<>(

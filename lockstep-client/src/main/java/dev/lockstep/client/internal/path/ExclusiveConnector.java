@@ -56,11 +56,14 @@ final class ExclusiveConnector {
         this.deadlineNanos = core.nowNanos() + timeoutNanos;
     }
 
-    /** Opens a new link for a call that waits, whose exception then names the cause. Cancelling the future ends the attempts. */
-    static CompletableFuture<BorrowedLink> connect(ClientCore core, int slot, Call threadLimitRejection) {
+    /**
+     * Opens a new link within the deadline of {@code waitingCall}. If that call times out, its exception says why no link was opened.
+     * Cancelling the future ends the attempts.
+     */
+    static CompletableFuture<BorrowedLink> connect(ClientCore core, int slot, Call waitingCall) {
         ExclusiveConnector connector =
-                new ExclusiveConnector(core, () -> slot, false, threadLimitRejection.deadlineNanos - core.nowNanos());
-        threadLimitRejection.waitReason = connector::waitReason;
+                new ExclusiveConnector(core, () -> slot, false, waitingCall.deadlineNanos - core.nowNanos());
+        waitingCall.waitReason = connector::waitReason;
         connector.attempt();
         return connector.result;
     }
@@ -86,6 +89,7 @@ final class ExclusiveConnector {
     /** Checks the deadline itself, since the event loop may be blocked or gone. */
     private void await() {
         boolean interrupted = false;
+        // This future completes only if the thread is rejected because of maxWaitingThreads.
         CompletableFuture<?> threadLimitRejection =
                 core.registerWaitingThread(Math.max(0, slotOfKeys.getAsInt()), null);
         try {
@@ -136,6 +140,7 @@ final class ExclusiveConnector {
         }
         int slot = slotOfKeys.getAsInt();
         ShardRoute shard = core.routes.owner(slot);
+        // openAddress() is null while the shard has no primary that accepts calls.
         NodeAddress primary = shard == null ? null : shard.primary.openAddress();
         if (shard == null || primary == null) {
             retryIn(POLL_NANOS);
@@ -191,7 +196,10 @@ final class ExclusiveConnector {
         }
     }
 
-    /** The link is registered with its shard by now, and so learns of every later change of the primary. */
+    /**
+     * Hands the link to the caller, unless the primary or the slot has changed meanwhile, or the request has ended. The link is already
+     * registered with its shard, so it is notified of any later change of the primary.
+     */
     private void complete(BorrowedLink borrowed) {
         ExclusiveLink link = borrowed.link;
         if (!link.identity.serverId().equals(link.shard.primary.serverId())

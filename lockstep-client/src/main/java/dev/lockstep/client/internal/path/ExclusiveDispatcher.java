@@ -96,7 +96,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
         /** The transaction that an EXEC executes; null for all other commands. */
         final @Nullable Transaction committedTransaction;
 
-        /** Completes when it is known which of the executed commands only read; null if all of them are listed. */
+        /** Completes when {@code COMMAND INFO} has shown which of the executed commands only read; null if no lookup is needed. */
         @Nullable
         CompletableFuture<?> classified;
 
@@ -118,6 +118,8 @@ public final class ExclusiveDispatcher implements Dispatcher {
 
         @Override
         public void send(ExclusiveLink link, Consumer<RedisCommand<?, ?, ?>> batch) {
+            // Three cases: the EXEC of an incomplete transaction is replaced by DISCARD, a live call is sent, and a
+            // call that has already ended is skipped.
             Throwable sendFailure = committedTransaction == null ? null : committedTransaction.sendFailure;
             if (committedTransaction != null && sendFailure != null) {
                 batch.accept(InternalCommands.text(CommandType.DISCARD));
@@ -131,7 +133,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
             } else {
                 skip();
                 if (call.traits.access() == CommandTraits.Access.PREAMBLE) {
-                    writer.close(); // the later calls would mean something else
+                    writer.close(); // later calls must not run without this MULTI, WATCH, SELECT or the like
                 } else if (transaction != null) {
                     transaction.markIncomplete(new NotSentException(call.name() + " had ended before it was sent"));
                 }
@@ -164,7 +166,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
 
     private record Encoded(RedisCommand<?, ?, ?> command, EncodedRequest request) {}
 
-    /** Confined to the event loop. */
+    /** The unanswered {@code COMMAND INFO} lookups, by command name. Confined to the event loop. */
     private final Map<String, CompletableFuture<CommandLookup.Flags>> lookups = new HashMap<>();
 
     private ExclusiveDispatcher(ClientCore core, ExclusiveConnector.BorrowedLink borrowed, CallPolicy policy) {
@@ -245,6 +247,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
             }
             return;
         }
+        // An isolated primary may have been replaced behind a network partition.
         if (shard.primary.isIsolated()) {
             closeReason = " was closed: " + shard.waitReason();
             reusable = false;
@@ -257,7 +260,9 @@ public final class ExclusiveDispatcher implements Dispatcher {
                     + (closing.get() ? closeReason : " was lost") + ". Close it, and begin again on another one"));
             return;
         }
-        Transaction open = openTransaction();
+        // "open" is the transaction before this command. "enclosing" is the one that the command belongs to: new for
+        // MULTI, and null for EXEC and DISCARD.
+        Transaction open = currentTransaction();
         Transaction enclosing = transactionOf(call);
         boolean queued = enclosing != null && command.getType() != CommandType.MULTI;
         if (queued) {
@@ -284,7 +289,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
         writer.add(entry, queued);
     }
 
-    private @Nullable Transaction openTransaction() {
+    private @Nullable Transaction currentTransaction() {
         Transaction open = openTransaction;
         if (open != null && open.refused) {
             openTransaction = null;
@@ -426,6 +431,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
         NodeAddress address = link.address();
         boolean hasReplicationInfo = link.hasReplicationInfo();
         String error = call.normalizeError(reply.reply().replyError());
+        // traits.refusal() is set for the commands that shared connections refuse, because they use connection state.
         if (error != null
                 && (!hasReplicationInfo || (call.traits.refusal() != null && !error.startsWith("EXECABORT")))) {
             reusable = false; // a refused MULTI, EXEC or UNWATCH leaves the state unknown
@@ -462,7 +468,9 @@ public final class ExclusiveDispatcher implements Dispatcher {
             reply.deliver(); // the command is only queued; the reply to EXEC counts
             return;
         }
+        // The reply has arrived, so cancel the action that would kill the connection.
         call.takeFence();
+        // The mark is a placeholder for the reply's replication position, which the primary's next INFO fills in.
         PositionMark mark = shard.primary.currentMarkOn(link.identity.serverId());
         List<Call> executed =
                 entry.committedTransaction == null ? List.of(call) : List.copyOf(entry.committedTransaction.calls);
@@ -523,7 +531,10 @@ public final class ExclusiveDispatcher implements Dispatcher {
         }
     }
 
-    /** Checks the transaction before the calls, since an EXEC is counted before it ends its transaction. */
+    /**
+     * Whether no transaction and no call is open. The order of the checks matters: an EXEC increments {@code unanswered} before it clears
+     * {@code openTransaction}.
+     */
     private boolean isIdle() {
         return openTransaction == null
                 && unanswered.get() == 0

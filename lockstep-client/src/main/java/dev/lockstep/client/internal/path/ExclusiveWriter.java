@@ -44,8 +44,10 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
         void send(ExclusiveLink link, Consumer<RedisCommand<?, ?, ?>> batch);
     }
 
+    /** Commands inside a transaction are buffered (linger) up to this size, so that they can be written together. */
     private static final int MAX_LINGERING_BYTES = 8 << 10;
 
+    /** If a link was idle for less than this, a complete transaction does not wait for the probe's reply. */
     private static final long RECENT_USE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final ClientCore core;
@@ -56,14 +58,14 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
     private final AtomicBoolean drainScheduled = new AtomicBoolean();
     private volatile ExclusiveLink link;
 
-    /** Once true, the link is never replaced. */
+    /** Whether all calls may be written to the link. Once true, the link is never replaced. */
     private volatile boolean validated;
 
     private volatile boolean hasExec;
     private volatile boolean demoted;
     private volatile boolean closed;
 
-    /** The reused link, once its replies no longer count. */
+    /** The pooled link, if it has failed its validation. Its replies are then ignored. */
     private volatile @Nullable ExclusiveLink rejectedLink;
 
     private volatile @Nullable CompletableFuture<?> replacement;
@@ -71,7 +73,8 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
     /** Confined to the thread that uses the connection. */
     private int lingeringBytes;
 
-    // Confined to the event loop of the present link.
+    // These three fields are confined to the current link's event loop. The speculative calls are the MULTI and WATCH
+    // commands that were written before the probe's reply.
     private final List<Outgoing> speculative = new ArrayList<>(1);
     private @Nullable Long probedAtNanos;
     private boolean usedSinceKeepAlive;
@@ -111,7 +114,11 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
         return other == rejectedLink;
     }
 
-    /** @param mayLinger whether nobody waits for its reply before a later call's, so that it may be written with that call */
+    /**
+     * Queues a call for writing.
+     *
+     * @param mayLinger whether the call may be buffered until a later call is written, as a command inside MULTI may
+     */
     void add(Outgoing outgoing, boolean mayLinger) {
         outbox.add(outgoing);
         if (outgoing.call().command.getType() == CommandType.EXEC) {
@@ -159,6 +166,8 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
 
     private void validate(ExclusiveLink target, WriteBatch batch) {
         if (target != borrowed.link()) {
+            // This is a new link that replaces the pooled one. It needs no probe, but the speculative calls must be
+            // written again.
             speculative.forEach(outgoing -> batch.add(outgoing.newAttempt(target), 0));
             markValidated(target);
             return;
@@ -196,6 +205,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
     }
 
     private RedisCommand<?, ?, ?> newProbe(ExclusiveLink target) {
+        // told() is the role that the server reported in the handshake; null if it reported none, as with a proxy.
         boolean reportsRole = target.reachedServer.standing().told() != null;
         var probe = new AsyncCommand<>(
                 reportsRole
@@ -244,6 +254,8 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
 
     @Override
     public void onLoss(ExclusiveLink target) {
+        // The loss of a validated or replacement link fails the calls. A pooled link that is lost before its
+        // validation is replaced as soon as a call needs it.
         if (closed || (!isRejected(target) && (validated || target != borrowed.link()))) {
             closed = true;
             failPendingCalls.run();
@@ -305,6 +317,8 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
             });
             // The next borrower's probe follows it on the event loop.
             target.execute(() -> target.connection.write(reply));
+            // Backdating the last use makes the next borrower wait for its probe, and so for the outcome of the
+            // UNWATCH.
             target.release(core.nowNanos() - RECENT_USE_NANOS);
         }
     }

@@ -19,7 +19,9 @@ final class KeyspaceNotifications<K, V> {
         CompletableFuture<FollowingPubSub<K, V>> open(ShardRoute shard);
     }
 
+    /** The application's connection, whose listeners receive the notifications of all shards. */
     private final FollowingPubSub<K, V> main;
+
     private final Opener<K, V> opener;
 
     @GuardedBy("this")
@@ -31,7 +33,8 @@ final class KeyspaceNotifications<K, V> {
     }
 
     /**
-     * Gives every shard the present subscriptions, and disconnects from shards that have left. Completes when all have confirmed.
+     * Copies the main connection's keyspace subscriptions to every other shard, and closes connections that are no longer needed. The
+     * future completes when all shards have confirmed.
      *
      * @param mainShard the shard of the main connection
      */

@@ -173,6 +173,7 @@ public final class PubSubConnections {
     /** Identifies the server behind a new socket by INFO, unless the endpoint is a proxy that supports no handshake. */
     private CompletableFuture<ReachedServer> identifyServer(FollowingPubSub<?, ?> connection, RedisURI uri) {
         NodeAddress address = new NodeAddress(uri.getHost(), uri.getPort());
+        // isGreeted() is false for such a proxy.
         if (!deployment.isGreeted()) {
             return CompletableFuture.completedFuture(ReachedServer.of(address, null, null));
         }
@@ -188,11 +189,14 @@ public final class PubSubConnections {
      */
     private <K, V> FollowingPubSub<K, V> connect(RedisCodec<K, V> codec, int slot, RedisURI uri, ShardRoute shard) {
         long timeoutNanos = deployment.connectTimeout().toNanos();
+        // serverId() is null until the shard's command connection has reached a primary.
         scheduler.await(whenTrue(() -> shard.primary.serverId() != null, timeoutNanos), timeoutNanos);
         for (int retries = 0; ; retries++) {
             FollowingPubSub<K, V> connection = client.connect(codec, uri);
             CompletableFuture<ReachedServer> reachedServer = identifyServer(connection, uri);
             scheduler.await(reachedServer, timeoutNanos);
+            // Behind a load balancer, this connection may reach another server than the command connection has.
+            // verifyServer() then returns null.
             boolean wrongServer = reachedServer.isDone()
                     && !reachedServer.isCompletedExceptionally()
                     && shard.primary.serverId() != null

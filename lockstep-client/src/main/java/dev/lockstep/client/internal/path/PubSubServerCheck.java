@@ -29,7 +29,9 @@ public final class PubSubServerCheck {
     /** The primary's server ID when the socket was opened; null if there was no primary. */
     private @Nullable String primaryIdAtConnect;
 
+    /** Whether {@link #verify} has run since the socket's server was identified. */
     private boolean checked;
+
     private int wrongServerCount;
 
     /** @param reconnect closes the socket. A new one follows, which calls {@link #onConnected} and then {@link #onServerIdentified} */
@@ -68,14 +70,17 @@ public final class PubSubServerCheck {
         ShardRoute route = shard.get();
         String primaryId = route.primary.serverId();
         ReachedServer server = reachedServer;
-        boolean fresh = !checked && (primaryIdAtConnect == null || primaryIdAtConnect.equals(primaryId));
+        // The handshake is current if this is its first check, and the primary has not changed since the socket was
+        // opened.
+        boolean handshakeIsCurrent = !checked && (primaryIdAtConnect == null || primaryIdAtConnect.equals(primaryId));
         checked = true;
         if (server == null || primaryId == null || primaryId.equals(verifiedPrimaryId)) {
             return;
         }
         // For an old handshake, compare only the run ID. verifyServer() would report it to the topology watcher, which
         // would take a long-dead primary for a competitor of the current one.
-        boolean matches = fresh ? route.primary.verifyServer(server) != null : server.hasServerId(primaryId);
+        boolean matches =
+                handshakeIsCurrent ? route.primary.verifyServer(server) != null : server.hasServerId(primaryId);
         if (matches) {
             verifiedPrimaryId = primaryId;
             wrongServerCount = 0;

@@ -31,13 +31,15 @@ import org.jspecify.annotations.Nullable;
  * @param slotVersion the version of the slot assignment when the session began
  */
 public record SessionPositions(ClientCore core, SessionFloors floors, int slotVersion) {
-    /* A position is valid only for the slots that its shard had at that time, so a cluster shard's label is a hash of its slots. If no
-     * shard here has a token's label, slots have moved, or one of the two processes does not know yet that they have. A shard without a
-     * matching entry then requires its current position, which includes all imported slots. Whatever its label, a position lost in a
-     * failover causes a rollback.
+    /* A position is valid only for the slots that its shard had at that time, so a cluster shard's label is a hash of its slots. A label in
+     * a token is "unmatched" if no shard has it now: slots have moved, or the two processes disagree about them.
      *
-     * If no slot has moved, the entry OTHERS_UNSEEN lifts that requirement. Earlier releases treat it as an unmatched label, and report a
-     * rollback unless its position belongs to a shard without an entry. So it holds offset 0 of such a shard. */
+     * A shard without an entry in the token may have imported keys that the session has seen. Reads there must therefore wait for its
+     * primary's current position. Whatever its label, a position that a failover has lost is reported as a rollback.
+     *
+     * The special entry OTHERS_UNSEEN avoids that wait. It says that no slot has moved, and that the session has not used the unlisted
+     * shards. Its position is offset 0 of an unused shard, because earlier releases treat it as an unmatched label and would report any
+     * other position as a rollback. */
 
     /**
      * What the session has seen, by the labels of the shards. Waits for positions that a primary has not reported yet.
@@ -58,7 +60,8 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
                 unusedShardHistory = historyOf(shard, unusedShardHistory);
                 continue;
             }
-            // The label comes first, since the position must cover what came with the label's slots.
+            // Read the label before the position, so that the position includes the imported keys of all slots in the
+            // label.
             String label = core.routes.label(shard);
             boolean mayWait = !core.routes.isCluster() || floor.hasUsedPrimary();
             if (mayWait) {
@@ -66,6 +69,8 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
             }
             boolean coversAllSlots = mayWait || floor.unresolvedMark(KeyBuckets.ALL) == null;
             Position position = floor.requiredPosition(KeyBuckets.ALL);
+            // The replica floor is the position that any replica of the shard needs, for example to have the keys of
+            // an imported slot.
             PositionMark replicaFloor = shard.history.replicaFloor();
             if (position != null && replicaFloor != null) {
                 if (mayWait) {
@@ -77,6 +82,8 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
             }
             complete &= coversAllSlots;
             if (position != null) {
+                // If the position may not cover all slots, use a label that matches no shard. The importer then waits
+                // for the primary's current position.
                 positionsByLabel.put(coversAllSlots ? label : SlotLabels.unmatched(position), position);
             } else {
                 unusedShardHistory = historyOf(shard, unusedShardHistory);
@@ -91,7 +98,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         return positionsByLabel;
     }
 
-    /** Before the client's first link to the shard, only the topology knows its history. */
+    /** The shard's replication ID, from its connection or else from the topology; {@code fallback} if neither knows it. */
     private @Nullable String historyOf(ShardRoute route, @Nullable String fallback) {
         Lineage lineage = route.history.lineageForReads();
         if (lineage != null) {
@@ -107,10 +114,15 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         return fallback;
     }
 
+    /**
+     * Waits until all positions in the floor are known. {@code PositionMark.UNKNOWN} means that an imported token must first be validated
+     * against the primary.
+     */
     private void awaitFloor(ShardRoute shard, ReadFloor floor) {
         while (!shard.history.lacksReplicationInfo()) {
             PositionMark unresolved = floor.unresolvedMark(KeyBuckets.ALL);
-            // Otherwise a forged position would pass from token to token.
+            // Also validate an imported token if the session uses the primary anyway. Otherwise a forged position
+            // would pass from token to token.
             boolean mayCheck = unresolved == null && floor.hasUsedPrimary() && shard.primary.openAddress() != null;
             if (floor.hasUncheckedToken() && (unresolved == PositionMark.UNKNOWN || mayCheck)) {
                 unresolved = floor.checkToken(shard.primary::currentMark);
@@ -171,6 +183,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
             } else if (position != null) {
                 raiseFloor(position, shard);
             } else if (routes.isCluster() && !othersUnseen) {
+                // true: when the session first uses this shard, its reads require the primary's current position.
                 floors.forShard(shard.history).deferTokenCheck(true, core.nowNanos());
                 unmatchedShards.add(shard);
             }
@@ -190,6 +203,8 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         if (isUnknown && shard.primary.openAddress() != null) {
             shard.history.unknownHistories.add(position, core.nowNanos());
         }
+        // A position with an unknown replication ID cannot be compared. Substitute a position that the primary
+        // reported after the token was first seen.
         Position substitute =
                 isUnknown ? shard.history.unknownHistories.substituteFor(position, shard.history.samples()) : null;
         if (substitute != null) {

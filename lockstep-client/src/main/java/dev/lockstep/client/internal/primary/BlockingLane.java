@@ -34,7 +34,9 @@ public final class BlockingLane implements CallDestination {
     private static final long PING_AFTER_IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final ShardContext shard;
+    /** The shard's shared connection for ordinary commands. It determines which server is the primary. */
     private final PrimaryLane primary;
+
     private final CallRouter router;
 
     /** How many attempts in a row have reached no server at all. */
@@ -222,6 +224,8 @@ public final class BlockingLane implements CallDestination {
 
         @Override
         public void onCallReply(Attempt attempt, Call call, NodeLink link) {
+            // A null fence means that the call was aborted and its link is being killed, so the link must not return
+            // to the pool.
             if (call.takeFence() != null) {
                 release(link);
             }
@@ -245,6 +249,8 @@ public final class BlockingLane implements CallDestination {
                 router.onRedirect(call, redirect);
                 return;
             }
+            // The mark is a placeholder for the reply's replication position. Without one, the session is notified
+            // that it may have seen data that is now lost.
             PositionMark mark = primary.currentMarkOn(link.identity.serverId());
             if (mark == null) {
                 call.floor(shard.history).reportRollback(); // the node that answered is no longer the primary

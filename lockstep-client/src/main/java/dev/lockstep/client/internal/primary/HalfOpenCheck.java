@@ -30,12 +30,14 @@ final class HalfOpenCheck {
      * The link is half-open if the probe succeeds and the link still has no reply shortly after. If PFCOUNT is refused, the link is
      * half-open unless the server reports a blocked client. */
 
-    /** A large command takes this long for each byte on a slow network, and the server says nothing meanwhile. */
+    /**
+     * The extra time allowed for each byte of the unanswered commands, since uploading a large command on a slow network delays its reply.
+     */
     private static final long NANOS_PER_BYTE = TimeUnit.SECONDS.toNanos(1) / 250_000;
 
     private static final int MAX_PROBE_KEYS = 100;
     private static final long GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-    /** The probe's connection may be dropped too, or the address may move. */
+    /** After this time a new probe starts, since the probe's own connection may have been dropped too, or the address may have moved. */
     private static final long PROBE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final ShardContext shard;
@@ -121,6 +123,8 @@ final class HalfOpenCheck {
                             || String.valueOf(ErrorReplies.of(failure)).startsWith("WRONGTYPE"));
             allExecuted = allExecuted.thenCombine(executed, Boolean::logicalAnd);
         }
+        // If PFCOUNT was refused, look for blocked clients instead, unless the endpoint is a proxy that would
+        // disconnect at INFO.
         return allExecuted.thenCompose(all -> (all || shard.closesAtUnknownCommands())
                 ? CompletableFuture.completedFuture(true)
                 : send(target, InternalCommands.text(CommandType.INFO, "clients"))

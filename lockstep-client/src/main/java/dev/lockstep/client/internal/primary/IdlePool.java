@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 public final class IdlePool<T> {
 
     static final int MAX_SIZE = 512;
+    /** Up to this many idle connections get the long core timeout. Any further ones get the short surplus timeout. */
     static final int CORE_SIZE = 8;
 
     /** Long, since an open connection stays logged in while a rotated password is being deployed. */

@@ -13,18 +13,28 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state that survives a reconnect to a shard's primary: the identity and replication state of the last primary, and the unresolved
- * marks. A mark is a placeholder for the replication position of some commands. The next INFO normally resolves it; after a link
- * (connection) is lost, the next link has to. Thread-safe.
+ * Remembers a shard's last primary while the client's main link (the connection that all ordinary commands share) is down, so that the next
+ * link can determine what was lost. Thread-safe.
+ *
+ * <p>A <em>mark</em> is a placeholder for the replication position (replication ID and offset) of some commands. The next INFO on the link
+ * normally resolves it. If the link is lost first, {@link Change#resolveMarks} does so for the next link. A mark that is resolved with null
+ * has an unknown position, and its commands count as possibly lost.
+ *
+ * <p>A <em>server ID</em> identifies one uninterrupted term of a process as primary. It is normally the process's {@code run_id}, with a
+ * suffix if the process was demoted and promoted again. A server without a run ID gets a generated ID.
  */
 final class LastPrimary {
 
     private @Nullable String serverId;
     private @Nullable NodeAddress address;
     private @Nullable ReplicationInfo lastInfo;
+    /** The last primary's position after all commands of the lost links; null if it is unknown. */
     private @Nullable Position finalPosition;
+
     private int generatedIdCount;
+    /** The handlers of the lost links, which hold those links' unresolved marks. */
     private final List<PrimaryLinkHandler> lostHandlers = new ArrayList<>();
+
     private final List<PositionMark> executedMarks = new ArrayList<>();
     private final List<PositionMark> nextPrimaryMarks = new ArrayList<>();
 
@@ -33,10 +43,11 @@ final class LastPrimary {
     }
 
     /**
-     * Assigns a server ID to the primary that a new link has reached. Without a run ID and a replication ID, each link may have reached
-     * another server. A process that was demoted and promoted again gets a new ID, since it may have other data now.
+     * Returns the server ID for the primary that a new link has reached. {@code server.standing()} is the parsed {@code INFO replication}
+     * from that link's handshake.
      */
     synchronized String assignServerId(ReachedServer server) {
+        // The same process keeps its ID, unless it was a replica meanwhile and so may have other data.
         if (serverId != null && server.hasServerId(serverId)) {
             return wasDemoted(server.standing().info()) ? server.derivedServerId(++generatedIdCount) : serverId;
         }
@@ -44,18 +55,19 @@ final class LastPrimary {
         if (runId != null) {
             return runId;
         }
-        boolean same = lastInfo != null
+        // Without a run ID, only an unchanged replication ID (history) shows that this is the same server.
+        boolean sameReplicationId = lastInfo != null
                 && lastInfo.position().history().equals(server.standing().history());
-        return same && serverId != null ? serverId : "nameless-" + ++generatedIdCount;
+        return sameReplicationId && serverId != null ? serverId : "nameless-" + ++generatedIdCount;
     }
 
-    /** Remembers the mark of a command that the last primary executed on another connection while the shared link was down. */
+    /** Remembers the mark of a command that the last primary executed on a dedicated connection while the main link was down. */
     synchronized PositionMark addExecutedMark(PositionMark mark) {
         executedMarks.add(mark);
         return mark;
     }
 
-    /** Remembers a mark that stands for the data with which the next primary begins. */
+    /** Remembers a mark that will be resolved to the next primary's position, once the client has connected to it. */
     synchronized PositionMark addNextPrimaryMark(PositionMark mark) {
         nextPrimaryMarks.add(mark);
         return mark;
@@ -123,18 +135,18 @@ final class LastPrimary {
     }
 
     /**
-     * The change from the lost links to a new one.
+     * The state that a new link takes over from the lost ones.
      *
-     * @param formerPrimary the former primary; null unless the process is known to be another one
-     * @param previous the last report of the same process; null if the process is another one
-     * @param finalPosition covers all that the former primary executed on the lost links; null if that is unknown
+     * @param formerPrimary the former primary's address; null unless the new link is known to have reached a different primary
+     * @param sameServerInfo the last INFO before the reconnect, if the server ID is unchanged; null otherwise
+     * @param finalPosition the former primary's position after all commands of the lost links; null if it is unknown
      */
     record Change(
             List<PrimaryLinkHandler> lostHandlers,
             List<PositionMark> executedMarks,
             List<PositionMark> nextPrimaryMarks,
             @Nullable NodeAddress formerPrimary,
-            @Nullable ReplicationInfo previous,
+            @Nullable ReplicationInfo sameServerInfo,
             @Nullable Position finalPosition) {
 
         /** Resolves the marks, and keeps later reads from going back behind what the lost links have returned. */
@@ -159,15 +171,18 @@ final class LastPrimary {
          * @param currentMark covers everything that the new primary has executed so far
          */
         private boolean resolveMarks(@Nullable ReplicationInfo initialInfo, PositionMark currentMark) {
-            // The same process still holds all that it executed.
-            Position upperBound = previous == null || initialInfo == null ? finalPosition : initialInfo.position();
+            // If the server is the same, its current position includes all commands of the lost links. Otherwise only
+            // the former primary's final position does.
+            Position upperBound =
+                    sameServerInfo == null || initialInfo == null ? finalPosition : initialInfo.position();
             boolean mayBeTooLow = false;
             for (PrimaryLinkHandler old : lostHandlers) {
                 mayBeTooLow |= old.resolveAllMarks(upperBound);
             }
-            // A command on another connection may have run after the handshake, but not after the next INFO.
+            // If another server is the primary now, the position of a command on a dedicated connection is unknown.
+            // Otherwise use the next INFO, since the command may have run after the handshake.
             for (PositionMark mark : executedMarks) {
-                if (previous == null && initialInfo != null) {
+                if (sameServerInfo == null && initialInfo != null) {
                     mark.resolve(null);
                 } else {
                     currentMark.whenResolved(() -> mark.resolveFrom(currentMark));

@@ -158,7 +158,7 @@ public final class PrimaryLane {
         }
     }
 
-    /** False if the link is lost. */
+    /** Returns false if the link is lost. Fails a scan whose cursor comes from another server. */
     private boolean sendOn(NodeLink targetLink, Call call) {
         String scanServerId = call.scanServerId;
         if (scanServerId != null && !scanServerId.equals(targetLink.identity.serverId())) {
@@ -216,7 +216,7 @@ public final class PrimaryLane {
         return current == null ? null : current.identity.serverId();
     }
 
-    /** Whether {@code holdWhenIsolated} is in effect. The primary's replies then prove nothing about freshness. */
+    /** Whether {@code holdWhenIsolated} holds calls now, since the primary may have been replaced behind a network partition. */
     public boolean isIsolated() {
         return isolated;
     }
@@ -320,7 +320,7 @@ public final class PrimaryLane {
             transition(Event.REPAIR_DUE);
         }
         if (lastPrimary.wasDemoted(node.info())) {
-            requestPosition(); // or an idle link would notice only at its next write, whose outcome would then be
+            requestPosition(); // so that an idle link notices the demotion before its next write
             // uncertain
         }
     }
@@ -342,7 +342,7 @@ public final class PrimaryLane {
         shard.counters.callsRetried.increment();
     }
 
-    /** Opens the lane once the proxy is worth another try. Its replies come after those of all calls in flight. */
+    /** Probes the proxy's backends, and resumes sending once one is available. The probe's replies follow those of all calls in flight. */
     private void probeProxy(NodeLink targetLink) {
         List<ByteBuffer> keys;
         synchronized (this) {
@@ -385,8 +385,7 @@ public final class PrimaryLane {
                 return;
             }
             if (showsDemotion) {
-                // It may have answered the last reads as a replica, with writes of the next primary that no mark
-                // covers.
+                // The last reads may have seen the next primary's writes, so replicas must catch up with that primary.
                 shard.history.raiseReplicaFloor(lastPrimary.addNextPrimaryMark(markBetweenLinks()));
                 if (transition(Event.DEMOTED) == Action.RETIRE) {
                     log.info("{} of shard {} is no longer a primary", source.address, shard.name());
@@ -543,7 +542,7 @@ public final class PrimaryLane {
         change.applyTo(shard.history, initialInfo, currentMark);
         if (initialInfo != null) {
             shard.reportIfUnexpected(newLink.address, initialInfo, null);
-            owner.onPrimaryInfo(change.previous(), initialInfo);
+            owner.onPrimaryInfo(change.sameServerInfo(), initialInfo);
         }
         owner.onPrimaryConnected(newLink, currentMark);
         if (change.formerPrimary() != null) {

@@ -15,7 +15,11 @@ public interface PrimaryLaneOwner extends CallRouter {
      */
     void onPrimaryInfo(@Nullable ReplicationInfo previous, ReplicationInfo info);
 
-    /** Called before any call uses a new link. The mark resolves to a replication position that covers all that its server has executed. */
+    /**
+     * Called before any call uses a new link.
+     *
+     * @param currentMark a placeholder for the primary's current replication position, which its next INFO fills in
+     */
     void onPrimaryConnected(NodeLink link, PositionMark currentMark);
 
     /** Deletes the keys of writes lost in a failover, ahead of queued calls. Returns true once none is left. Runs under the lane's lock. */

@@ -69,8 +69,11 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
 
     private volatile PositionMark currentMark;
     private volatile long eagerUntilNanos;
+    /** Whether any command has been given the current mark. */
     private volatile boolean markUsed;
+    /** Whether a command with the current mark needs its position soon. */
     private volatile boolean positionNeeded;
+
     private volatile boolean infoRequested;
     private volatile boolean pingRequested;
     private volatile @Nullable Long pongAtNanos;
@@ -152,10 +155,14 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
     }
 
     /**
-     * Resolves the marks of the lost link, with a position that covers them if one is known.
+     * Resolves the marks of the lost link.
      *
-     * <p>Otherwise they count as lost. But that would report a rollback after nearly every crash to a client whose reads need no position.
-     * Such marks get the last known position, which may be too low. Returns whether that has happened.
+     * <p>If {@code position} is null, a mark is normally resolved as unknown, and its commands count as lost. For reads that need no
+     * position, this would report a rollback after nearly every crash. So the marks before the first one whose position is needed get the
+     * last known position instead.
+     *
+     * @param position a position that includes all commands of the link; null if none is known
+     * @return whether any command got the last known position, which may be too low
      */
     boolean resolveAllMarks(@Nullable Position position) {
         long nowNanos = shard.scheduler.nowNanos();
@@ -224,6 +231,8 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
             return;
         }
         boolean urgent = positionNeeded;
+        // Append an INFO if it is requested or due, or during eager tracking. Otherwise set a timer, in case no
+        // further batch comes.
         if (infoRequested
                 || (urgent ? isInfoDue(nowNanos - lastInfoAtNanos) : nowNanos - lastInfoAtNanos >= LAZY_INTERVAL_NANOS)
                 || nowNanos - eagerUntilNanos < 0) {
@@ -252,9 +261,10 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
 
     /** An endpoint that reports no replication ID may still report that it has become a replica. */
     private void appendRoleCheck(List<Attempt> batch, NodeLink link) {
+        // told() is the role that the endpoint reported in the handshake; null if it reported none.
         if (infoRequested && link.reachedServer.standing().told() != null) {
             batch.add(Attempt.info(link, reply -> {
-                if (reply.standing().role() != Role.PRIMARY) {
+                if (reply.replicationState().role() != Role.PRIMARY) {
                     demoted = true;
                     lane.onDemoted(link);
                 }
@@ -293,6 +303,7 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
                 || historyCheck.tryComplete(command, attempt, shard.scheduler.nowNanos())) {
             owner.completeCall(attempt, call);
         } else if (pendingMarks.isEmpty()) {
+            // The caller needs the replication ID, so the reply waits for an INFO, and none is in flight.
             requestPosition(link);
         }
     }

@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
 final class PrimaryOpener {
 
     /**
-     * How long a former primary may take to answer. In a switchover it holds writes back, and is about to refuse them. Without that
-     * refusal their outcome would be unknown. A dead primary has been silent for longer than this when its successor takes over.
+     * How long to wait for a former primary's replies. In a planned switchover it pauses writes and then refuses them, which shows that
+     * they are safe to retry. A dead primary causes no delay, since it has already been unresponsive for longer than this.
      */
     static final long FORMER_PRIMARY_GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
@@ -69,7 +69,8 @@ final class PrimaryOpener {
     }
 
     /**
-     * An endpoint that reports no role accepts every link, and may refuse the first write on it. So short-lived links cause a backoff too.
+     * Counts short-lived links, which delay the next connect. An endpoint without replication info passes every handshake, even if it is a
+     * replica and refuses the first write, so the client would otherwise reconnect in a tight loop.
      */
     void onLinkLost(NodeLink link) {
         if (link.initialReplicationInfo == null && shard.scheduler.nowNanos() - openedAtNanos < SHORT_LIVED_NANOS) {
@@ -81,6 +82,7 @@ final class PrimaryOpener {
 
     private @Nullable String verifyServer(ReachedServer server) {
         openedAtNanos = shard.scheduler.nowNanos();
+        // true: the server must be the topology's primary.
         return shard.verifyServer(server, true) ? lastPrimary.assignServerId(server) : null;
     }
 
@@ -88,6 +90,7 @@ final class PrimaryOpener {
     boolean updateTopologyPrimary(Node node, @Nullable NodeLink link) {
         Position position = node.position();
         String previousId = topologyPrimaryId;
+        // A server is identified by its run ID, or else by its replication ID.
         String newId = node.runId() != null || position == null ? node.runId() : position.history();
         topologyPrimaryId = newId;
         String connectedId = link == null ? null : link.identity.runId() != null ? link.identity.runId() : history();
@@ -104,6 +107,7 @@ final class PrimaryOpener {
         return same;
     }
 
+    /** Whether the server claims to be a primary, at a position whose relation to the current primary's history is known. */
     private boolean isFormerPrimary(ReachedServer server) {
         ReplicationInfo info = server.standing().info();
         return info != null && server.isPrimary() && shard.history.fate(info.position()) != HistoryGraph.Fate.UNKNOWN;

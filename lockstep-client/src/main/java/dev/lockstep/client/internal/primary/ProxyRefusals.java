@@ -28,7 +28,10 @@ final class ProxyRefusals {
 
     private final Set<ByteBuffer> blockedKeys = new HashSet<>();
     private boolean allKeysBlocked;
-    /** Reads that a server has not answered. A write would have an unknown outcome there, so all writes wait with them. */
+    /**
+     * Reads that the proxy forwarded, but that their backend did not answer. While there are any, all writes wait too, since a write to
+     * that backend would have an unknown outcome.
+     */
     private final List<Call> unansweredReads = new ArrayList<>();
 
     /** Rotates the probes through the waiting calls. */
@@ -73,7 +76,10 @@ final class ProxyRefusals {
         }
     }
 
-    /** Keys of waiting calls, one of which a server must answer before the calls are sent. Empty if they may simply be tried. */
+    /**
+     * Returns some keys of the waiting calls. The backend of at least one must answer a probe before the calls are sent again. An empty
+     * list means that no probe is needed.
+     */
     List<ByteBuffer> keysToProbe(Stream<Call> calls) {
         List<Call> waiting = unansweredReads.isEmpty() || backendReplied
                 ? List.of()
@@ -83,7 +89,7 @@ final class ProxyRefusals {
             probeCursor = (probeCursor + 1) % waiting.size();
             List<ByteBuffer> callKeys = waiting.get(probeCursor).keys();
             if (callKeys.isEmpty()) {
-                return List.of(); // it may not need the server that is gone
+                return List.of(); // a call without keys may not need the unavailable backend
             }
             probeKeys.add(callKeys.get(0));
         }
@@ -122,7 +128,10 @@ final class ProxyRefusals {
         return error;
     }
 
-    /** The calls are about to be sent again. */
+    /**
+     * Resets the state before the calls are sent again. If a backend has answered other calls meanwhile, the unanswered reads may simply be
+     * too slow, and get only one more try.
+     */
     void release() {
         unansweredReads.forEach(call -> call.lastTryAtProxy |= backendReplied);
         clear();

@@ -10,11 +10,11 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * The unanswered calls of a lost connection, sorted by their {@link LossOutcome}.
+ * The unanswered calls of a lost connection, grouped by what must happen to them (their {@link LossOutcome}).
  *
  * @param toRetry the calls to send again, in order
  * @param outcomeUnknown the calls that must fail, since they may have run
- * @param needsFence whether a write may still run, so that the connection must be killed on the server
+ * @param needsFence whether a write may still run, so that the connection must be fenced (killed on the server)
  */
 record RecoveredCalls(List<Call> toRetry, List<Call> outcomeUnknown, boolean needsFence) {
 
@@ -34,6 +34,7 @@ record RecoveredCalls(List<Call> toRetry, List<Call> outcomeUnknown, boolean nee
                     boolean mayHaveCausedClose = shard.closesAtUnknownCommands()
                             && attempt.mayHaveBeenSent()
                             && !attempt.link.wasClosedLocally();
+                    // The call's redirect counter also counts disconnects by a proxy.
                     if (mayHaveCausedClose && ++call.redirects >= MAX_PROXY_DISCONNECTS) {
                         shard.scheduler.schedule(0, () -> call.fail(closedByProxyException(call, attempt)));
                     } else {

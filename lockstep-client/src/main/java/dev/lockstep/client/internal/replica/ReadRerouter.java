@@ -40,7 +40,8 @@ final class ReadRerouter {
     }
 
     private boolean mayAbandon(Call call, NodeLink link, long nowNanos) {
-        // A KEYS may itself be what stalls the primary, and would then stall a replica too.
+        // The read may itself be what stalls the primary. So it is abandoned only once for each primary, and KEYS
+        // never is, since it would stall a replica too.
         return !link.address.equals(call.abandonedOn)
                 && call.command.getType() != CommandType.KEYS
                 && isCandidate(call)
@@ -68,6 +69,7 @@ final class ReadRerouter {
     }
 
     private boolean isCandidate(Call call) {
+        // A read that follows an ASK redirect must go to the importing primary.
         return !call.isDone() && !call.needsAsking && replicas.accepts(call);
     }
 

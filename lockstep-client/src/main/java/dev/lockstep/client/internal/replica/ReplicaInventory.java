@@ -23,14 +23,15 @@ import org.jspecify.annotations.Nullable;
  */
 final class ReplicaInventory {
 
-    /* The primary's INFO has a line for each attached replica, with its acknowledged offset. A replica is "hidden" if its address is
-     * unreachable, or leads to a server with other data. Its status then comes from that line.
+    /* The primary's INFO has a line for each attached replica, with its acknowledged offset. A replica is "hidden" if the client cannot
+     * reach its address, or reaches a server with unrelated data there. Its status then comes from that line.
      *
-     * A reader endpoint leads to an unknown one of the replicas, so it does not count in addition to hidden ones.
+     * A reader endpoint (a managed service's address for any of its replicas) is not counted in addition to hidden replicas, since it leads
+     * to one of them.
      *
-     * A replica that is down has no line, and without sentinels or a cluster nothing else lists it. So where replicas are hidden, missing
-     * ones count for another minute. Elsewhere they count for as long as the topology retains an unlisted member. The topology's nodes
-     * alone are not enough, since an address that has moved stands for another server than before. */
+     * A replica that is down has no line, and without sentinels or a cluster nothing else lists it. Writes must still wait for it, so it is
+     * counted as missing for a retention time: a minute if replicas have been hidden, and otherwise as long as the topology retains an
+     * unlisted node. The topology's nodes cannot replace this count, since an address may have moved to another server. */
 
     private static final long HIDDEN_RETENTION_NANOS = TimeUnit.MINUTES.toNanos(1);
     private static final long DEFAULT_RETENTION_NANOS = TimeUnit.SECONDS.toNanos(3);
@@ -81,6 +82,7 @@ final class ReplicaInventory {
     /** Records the topology's current replicas. */
     synchronized void update(List<Node> nodes) {
         everHadReplicas |= !nodes.isEmpty();
+        // A listed replica that was probed (isAsked) without a result is hidden.
         everHidden |= shard.isStandalone()
                 && nodes.stream().anyMatch(node -> node.isAsked() && node.info() == null && isListed(node));
     }
@@ -169,6 +171,7 @@ final class ReplicaInventory {
         }
         long counted = statuses.stream().filter(ReplicaStatus::promotable).count();
         boolean missing = shard.isStandalone() && counted < expectedReplicas.size();
+        // Fill the list up to the expected number of promotable replicas, preferring expected addresses that it lacks.
         for (int i = expectedReplicas.size() - 1; missing && counted++ < expectedReplicas.size(); i--) {
             NodeAddress address = expectedReplicas.stream()
                     .map(line -> shard.resolveAddress(line.address()))

@@ -82,7 +82,10 @@ final class ReplicaLane {
         return info != null && lineage.satisfies(info.position(), required);
     }
 
-    /** Whether a replica that is not known to be fresh is worth asking or waiting for. If it is not, the lane probes it. */
+    /**
+     * Whether a lagging replica is worth trying or waiting for: it is connected to its primary, in the lineage, and not stalled. Otherwise
+     * requests its position again, to notice when that changes.
+     */
     boolean mayCatchUp(Lineage lineage) {
         ReplicationInfo info = latestInfo();
         if (info == null) {
@@ -117,9 +120,11 @@ final class ReplicaLane {
     }
 
     /**
-     * The node's last reported offset; -1 unless its position belongs to the lineage. The link's server must be a replica with the node's
-     * run ID: otherwise one server could count twice, or the primary could confirm its own write. The topology recognizes two addresses of
-     * one process only while both are reachable.
+     * The node's last reported offset; -1 if it is unknown or cannot be trusted.
+     *
+     * <p>The position must be in the lineage, and the link's server must be a replica with the node's run ID. Otherwise one server could
+     * count twice, or the primary could confirm its own write. Without sentinels or a cluster, the node must also be reachable, since only
+     * then can the topology detect two addresses of one process.
      */
     long appliedOffset(Node node, Lineage lineage) {
         NodeLink currentLink = usableLink;
@@ -188,7 +193,10 @@ final class ReplicaLane {
         router.owner.onReplicasChanged();
     }
 
-    /** Reads may be held for a whole failover, so this backs off while the replica does not advance. */
+    /**
+     * Requests the position for a read that is queued for lack of a primary. That may last for a whole failover, so this backs off while
+     * the replica does not advance.
+     */
     void probeForHeldRead() {
         probe(Math.max(PROBE_INTERVAL_NANOS, shard.pollDelayNanos(POLL_BACKOFF, pollsWithoutProgress)));
     }
@@ -249,6 +257,7 @@ final class ReplicaLane {
         connect();
     }
 
+    /** Returns the server's ID if it reports a replication position and is the node that the topology expects; null otherwise. */
     private @Nullable String verifyServer(ReachedServer server) {
         boolean expected = server.standing().info() != null && shard.verifyServer(server, false);
         return expected ? Objects.requireNonNullElse(server.runId(), address.toString()) : null;
@@ -331,13 +340,13 @@ final class ReplicaLane {
         }
     }
 
-    /** Listeners learn of a former primary only once it follows the new one, and the lane has a new link to it. */
     private void onAvailable(NodeLink source) {
         router.owner.onReplicasChanged();
         publishAvailability(source, true);
         measure();
     }
 
+    /** Notifies the listeners, unless the link was opened while the server still claimed to be a primary. */
     private void publishAvailability(NodeLink source, boolean up) {
         if (!source.reachedServer.isPrimary()) {
             shard.events.onReplicaChanged(new ReplicaEvent(shard.name(), address), up);

@@ -161,7 +161,7 @@ final class ReplicaLinkHandler implements NodeLink.Handler, Attempt.Callback {
             if (!fresh) {
                 shard.counters.staleRepliesDiscarded.increment();
                 router.retry(call);
-            } else if (call.slot >= 0 && (attempt.mayIndicateMissingKey() || router.hidesMigratedKeys(call))) {
+            } else if (call.slot >= 0 && (attempt.mayIndicateMissingKey() || router.mayConcealMigratedKeys(call))) {
                 ruleOutMigration(attempt, call, batch.lowerBound);
             } else {
                 deliver(attempt, call);
@@ -169,22 +169,27 @@ final class ReplicaLinkHandler implements NodeLink.Handler, Attempt.Callback {
         }
     }
 
+    /** Delivers a reply that may reflect a missing key only if the key cannot have migrated. Otherwise repeats the read on the primary. */
     private void ruleOutMigration(Attempt attempt, Call call, @Nullable Position lowerBound) {
         if (router.isPrimaryOpen()) {
             retryOnPrimary(call);
             return;
         }
-        router.owner.checkSlotOwnership(call, onlyHere -> {
-            // The shard may have imported a slot since the read was sent.
+        router.owner.checkSlotOwnership(call, slotIsOnlyInThisShard -> {
+            // The shard may have imported a slot since the read was sent. The replica floor is the position at which a
+            // replica has the imported keys; null if there is no such requirement.
             PositionMark replicaFloor = shard.history.replicaFloor();
-            boolean hasImportedSlots = replicaFloor == null
+            boolean replicaHasImportedKeys = replicaFloor == null
                     || (replicaFloor.position() != null
                             && isFresh(
                                     shard.history.lineageForReads(),
                                     lowerBound,
                                     attempt.observedPosition,
                                     replicaFloor.position()));
-            if (onlyHere && hasImportedSlots && !router.isPrimaryOpen() && !router.owner.hasSlotMoved(call)) {
+            if (slotIsOnlyInThisShard
+                    && replicaHasImportedKeys
+                    && !router.isPrimaryOpen()
+                    && !router.owner.hasSlotMoved(call)) {
                 deliver(attempt, call);
             } else {
                 retryOnPrimary(call);

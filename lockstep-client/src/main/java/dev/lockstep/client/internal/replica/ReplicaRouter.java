@@ -68,7 +68,9 @@ public final class ReplicaRouter {
     private final ReplicaInventory inventory;
     private final AtomicInteger roundRobin = new AtomicInteger();
     private volatile List<ReplicaLane> lanes = List.of();
+    /** The replicas that reads try first; empty if the preference selects none or all. */
     private volatile List<ReplicaLane> preferred = List.of();
+
     private volatile List<Node> nodes = List.of();
 
     @GuardedBy("this")
@@ -233,14 +235,17 @@ public final class ReplicaRouter {
         return call.traits.hasReplicaFallback(call.command.getType());
     }
 
-    /** If a slot can move, a replica's reply about several keys does not show whether one of them has left. MGET is the exception. */
-    boolean hidesMigratedKeys(Call call) {
+    /**
+     * Whether a replica's reply could conceal that one of the keys has migrated to another shard. That applies to multi-key commands in a
+     * cluster, except MGET, whose reply has a nil for each missing key.
+     */
+    boolean mayConcealMigratedKeys(Call call) {
         return shard.isCluster && !call.traits.singleKey() && call.command.getType() != CommandType.MGET;
     }
 
     /** Whether the primary is up, and the read is of a kind that replicas answer only while it is down. */
     private boolean isForPrimary(Call call) {
-        return (call.traits.access() != CommandTraits.Access.READ || hidesMigratedKeys(call)) && !isPrimaryDown();
+        return (call.traits.access() != CommandTraits.Access.READ || mayConcealMigratedKeys(call)) && !isPrimaryDown();
     }
 
     boolean isPrimaryOpen() {
@@ -281,9 +286,11 @@ public final class ReplicaRouter {
     }
 
     /**
-     * Sets the position that the read requires: that of its consistency level, or of the shard's last slot import or key repair if higher.
+     * Sets the position that a replica needs for the read. That is the higher of the position for its consistency level and the shard's
+     * replica floor, which covers the last slot import and the last repair (deletion of keys with lost writes).
      *
-     * @return null on success, or else the mark that must be resolved first
+     * @return null on success; otherwise the mark that must be resolved first, or {@code PositionMark.UNKNOWN} if there is no mark to wait
+     *     for
      */
     private @Nullable PositionMark resolveRequiredPosition(Call call) {
         Position required;
@@ -387,7 +394,10 @@ public final class ReplicaRouter {
         }
     }
 
-    /** Sends the read to a replica that is known to be fresh, or else to one that may be. */
+    /**
+     * Sends the read to the first of these that exists: a suitable preferred replica, a replica known to be fresh, a replica that may have
+     * caught up, any connected replica (on the first try only), and the primary.
+     */
     private void sendToFreshReplica(Call call) {
         List<ReplicaLane> currentLanes = lanes;
         Lineage lineage = shard.history.lineageForReads();
@@ -397,6 +407,8 @@ public final class ReplicaRouter {
             return;
         }
         int start = currentLanes.isEmpty() ? 0 : Math.floorMod(roundRobin.getAndIncrement(), currentLanes.size());
+        // A read that does not wait gets one try at a replica of unknown freshness, plus one if there are preferred
+        // replicas.
         boolean mayTryReplica = call.policy.waitForReplica() || call.replicasTried <= (preferred.isEmpty() ? 0 : 1);
         ReplicaLane candidate = null;
         ReplicaLane lastResort = null;
@@ -408,7 +420,8 @@ public final class ReplicaRouter {
             if (call.replicasTried == 0 && lane.isUsable()) {
                 lastResort = lane;
             }
-            // A read that waits tries each replica in turn. A read with one try avoids one that was behind last time.
+            // A read that waits tries each replica in turn. A read that does not wait avoids a replica whose last
+            // reply was stale.
             if (lane.mayCatchUp(lineage)
                     && (candidate == null
                             || (!call.policy.waitForReplica()

@@ -55,6 +55,7 @@ public final class ExclusiveLink {
         return reachedServer.address();
     }
 
+    /** Whether the server reported a replication ID and offset in the handshake. A proxy usually does not. */
     public boolean hasReplicationInfo() {
         return reachedServer.standing().info() != null;
     }

@@ -136,7 +136,7 @@ public final class RoutingTable {
         return owners.length() > 0;
     }
 
-    /** Whether the user has named a single server, and all slots are in one shard: no command then needs to name its slot. */
+    /** Whether commands need no slot: there is no cluster, or a single server's URI leads to a cluster with one shard. */
     public boolean actsAsOneServer() {
         return !cluster
                 || (environment.deployment().mode() == Deployment.Mode.STANDALONE
@@ -170,7 +170,7 @@ public final class RoutingTable {
         return closed;
     }
 
-    /** Opens the connections that a near cache needs, unless another one has done so. */
+    /** Registers a near (in-process) cache, and opens each shard's {@code CLIENT TRACKING} connection if necessary. */
     public void addNearCache(NearCacheRegistry.Listener listener) {
         nearCaches.add(listener);
         shards.forEach(shard -> shard.tracked.updateLink());
@@ -234,7 +234,7 @@ public final class RoutingTable {
         changeCount.incrementAndGet();
     }
 
-    /** The shard that owns the slot; null while the slot changes its owner or has none. */
+    /** The slot's owner; null while it changes or there is none. A negative slot (no key) means the only shard, or slot 0's owner. */
     @Nullable
     public ShardRoute owner(int slot) {
         if (slot < 0 || !hasSlotTable()) {
@@ -381,7 +381,7 @@ public final class RoutingTable {
         return current;
     }
 
-    /** A redirect may name an unknown node. After a pause, the slot then goes to its owner in the topology, right or not. */
+    /** If a redirect names an unknown node, sends the slot to its owner in the topology after a pause. At worst that costs a redirect. */
     private void resolveTargetLater(SlotHandoff handoff) {
         if (!handoff.hasTarget() && handoff.releasedTo() == null) {
             scheduler.schedule(OWNER_LOOKUP_DELAY_NANOS, () -> {
@@ -416,7 +416,7 @@ public final class RoutingTable {
 
     /** Drains the former owner's calls, after the handoffs have replaced their slots' entries. */
     private void startDrain(ShardRoute from, Map<Integer, SlotHandoff> created) {
-        created.keySet().forEach(slotMoveCounts::incrementAndGet); // before any of them can open
+        created.keySet().forEach(slotMoveCounts::incrementAndGet); // before any handoff can release its calls
         drainAfterBarrier(barrier.startWait(), new SlotDrain(from, created));
     }
 

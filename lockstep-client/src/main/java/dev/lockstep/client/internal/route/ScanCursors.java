@@ -54,6 +54,7 @@ final class ScanCursors {
     }
 
     private static String cursorOf(CommandOutput<?, ?, ?> output) {
+        // In a cluster SCAN, the output is a buffered raw reply (Recording), whose first string is the cursor.
         if (output instanceof Recording reply && !reply.strings().isEmpty()) {
             ByteBuffer first = reply.strings().get(0);
             return first == null

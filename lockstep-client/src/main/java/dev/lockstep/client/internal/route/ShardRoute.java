@@ -63,13 +63,16 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
 
     public final IdlePool<ExclusiveLink> idleExclusives = new IdlePool<>(ExclusiveLink::close);
 
-    /** Borrowed or idle. */
+    /** All dedicated connections (as for transactions) to the primary, whether borrowed or idle. */
     final Set<ExclusiveLink> exclusives = new CopyOnWriteArraySet<>();
 
     /** Whether the topology gives the shard any slot. */
     volatile boolean ownsSlots;
 
-    /** The cluster configuration epoch up to which the position required of replicas covers all imported slots. */
+    /**
+     * The shard's last known cluster configuration epoch. When it changes, the shard may have imported slots, so its replicas must catch up
+     * before they answer reads.
+     */
     volatile long configEpoch;
 
     private final RoutingTable routes;
@@ -122,6 +125,7 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
 
     private void submitRead(Call call) {
         ReadFloor floor = call.floor(history);
+        // A position from another session's token is validated against the primary when the session first reads here.
         if (floor.hasUncheckedToken() && primary.openAddress() != null) {
             floor.checkToken(primary::currentMark);
         }
@@ -239,6 +243,8 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     @Override
     public boolean hasSlotMoved(Call call) {
         if (!context.isCluster) {
+            // If a single server has turned out to be a cluster node, all calls of this route must be dispatched
+            // again.
             return routes.hasSlotTable();
         }
         return !call.needsAsking && (call.slot < 0 ? primary.isClosed() : routes.destination(call.slot) != this);
@@ -251,8 +257,7 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
             if (context.isCluster) {
                 context.scheduler.schedule(0, () -> routes.submit(call));
             } else {
-                routes.dispatchInCluster.accept(
-                        call); // at once, for the order. This lane has no link, and takes no call any more
+                routes.dispatchInCluster.accept(call); // synchronously, to keep the calls in order
             }
         }
     }
@@ -323,7 +328,7 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     void update(Shard shard) {
         ownsSlots = !context.isCluster || !shard.slots().isEmpty();
         Node node = shard.primary();
-        history.setTopologyPrimary(node); // before the replicas change: see agreedLineage
+        history.setTopologyPrimary(node); // first, so that a new primary's replicas confirm no write of the old one
         if (node != null) {
             primary.setPrimary(node);
             pingIfFailingProbes();
@@ -344,8 +349,8 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         if (primaryInfo != null) {
             replicas.onPrimaryInfo(primaryInfo);
         }
-        // While the watcher searches for the primary at this address, do not connect to it as a replica: behind a load
-        // balancer, those connections could always take the turn that leads to the primary.
+        // While the watcher searches for the primary at this address, do not connect to it as a replica. Behind a
+        // round-robin load balancer, those connections could take every turn that leads to the primary.
         NodeAddress excludedAddress = node == null && context.isStandalone() ? primary.target() : null;
         replicas.update(shard.replicas().stream()
                 .filter(replica -> !replica.address().equals(excludedAddress))
@@ -354,7 +359,11 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         onReplicasChanged();
     }
 
-    /** A replica without a backlog has never synchronized, and may be empty. */
+    /**
+     * Lets a client that starts without a primary read from replicas, by adopting the replication ID of the one with the highest offset.
+     * Waits until all nodes have been probed ({@code isAsked}). Skips replicas without a backlog, which have never synchronized and may be
+     * empty.
+     */
     private void adoptMostAdvancedReplica(Shard shard) {
         if (shard.nodes().allMatch(Node::isAsked)) {
             shard.replicas().stream()
@@ -380,6 +389,7 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
 
     @Override
     public void onPrimaryConnected(NodeLink link, PositionMark currentMark) {
+        // True means that the new primary may lack keys of the slot that was imported last.
         if (history.onPrimaryConnected(link.address, currentMark)) {
             routes.reportImportLoss(this);
         }

@@ -25,6 +25,7 @@ final class SlotDrain implements Attempt.Callback {
     SlotDrain(ShardRoute source, Map<Integer, SlotHandoff> handoffsBySlot) {
         this.source = source;
         this.handoffsBySlot = handoffsBySlot;
+        // While a drain is registered, an unresponsive connection to the source is closed sooner.
         source.primary.adjustSlotDrainCount(1);
     }
 
@@ -49,6 +50,8 @@ final class SlotDrain implements Attempt.Callback {
             complete();
             return;
         }
+        // stableLink() is the open connection to the primary; null if there is none, or if refused calls still wait
+        // for a retry.
         NodeLink link = source.primary.stableLink();
 
         if (link == null || !link.send(InternalCommands.text(CommandType.PING), this)) {

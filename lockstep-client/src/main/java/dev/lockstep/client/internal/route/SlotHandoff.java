@@ -24,7 +24,7 @@ final class SlotHandoff implements CallDestination {
     /** The former owner; null if there was none. */
     final @Nullable ShardRoute source;
 
-    /** The shard that last received the slot's calls. Session tokens label shards by their slots. */
+    /** The shard to which the slot is attributed in session tokens: the source until the release, and then the new owner. */
     volatile @Nullable ShardRoute owner;
 
     private final RoutingTable routes;
@@ -66,6 +66,8 @@ final class SlotHandoff implements CallDestination {
             newOwner = releasedTo;
             if (newOwner == null) {
                 call.setDestination(this);
+                // The call fails if the slot has no owner and the policy is to fail, or if the queue is full. add()
+                // returns null on success.
                 refusal = target == null && routes.refusesUncovered(slot) ? waitReason() : waiting.add(call);
             }
         }

@@ -17,9 +17,14 @@ public record SlotLabels(int changeCount, Map<ShardRoute, String> byShard) {
 
     private static final String PREFIX = "slots-";
 
-    /** The label of a token's entry which says that the session has seen nothing of the shards without an entry. */
+    /** A reserved label. A token that has it states that the session has not used any shard that the token does not list. */
     public static final String OTHERS_UNSEEN = PREFIX + "f".repeat(16);
 
+    /**
+     * Computes the labels.
+     *
+     * @param owners gives each slot's routing entry: its shard, or a {@link SlotHandoff} while its owner changes
+     */
     static SlotLabels of(int changeCount, List<ShardRoute> shards, int slots, IntFunction<?> owners) {
         Map<ShardRoute, Long> sums = new HashMap<>();
         shards.forEach(shard -> sums.put(shard, 0L));

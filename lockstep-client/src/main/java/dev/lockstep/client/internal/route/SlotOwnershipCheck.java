@@ -25,7 +25,7 @@ final class SlotOwnershipCheck {
 
     private static final long LINK_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
-    /** The number and the size of the replies grow with the cluster. */
+    /** The pause between rounds, for each shard, since the number and the size of the replies grow with the cluster. */
     private static final long PAUSE_PER_SHARD_NANOS = TimeUnit.MILLISECONDS.toNanos(3);
 
     private record Waiter(int slot, Consumer<Boolean> onResult) {}
@@ -69,9 +69,11 @@ final class SlotOwnershipCheck {
     }
 
     /**
-     * The slots that may have keys in another shard, by one primary's {@code CLUSTER NODES}; null if that may be any slot.
+     * The slots that may have keys in another shard, according to another primary's {@code CLUSTER NODES}; null if that may be any slot.
      *
-     * @param knownEpoch the shard's configuration epoch. It is higher by now if a slot has left the shard and returned unnoticed
+     * @param knownEpoch this shard's last known configuration epoch. Slots that are listed with another epoch belong to another shard, or
+     *     may have left this shard and returned
+     * @param knownPrimaries the number of shards that the client knows. If the reply lists more, some primary was not queried
      */
     static @Nullable BitSet possiblyMigratedSlots(@Nullable String clusterNodes, long knownEpoch, int knownPrimaries) {
         List<NodeLine> lines;
@@ -132,7 +134,7 @@ final class SlotOwnershipCheck {
             addResult(possiblyMigratedSlots((String) reply.getOutput().get(), ownShard.configEpoch, shards.size()));
         }
 
-        /** The reads must not wait here for another shard's failover. */
+        /** Ends the round with a negative result if a queried primary becomes unavailable, so that reads do not wait for its failover. */
         private void pollLinks() {
             if (links.entrySet().stream().anyMatch(each -> each.getKey().primary.stableLink() != each.getValue())) {
                 addResult(null);

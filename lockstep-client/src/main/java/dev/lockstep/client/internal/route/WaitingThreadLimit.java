@@ -55,6 +55,11 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
         this.reason = "while the limit of waiting threads was reached (maxWaitingThreads is " + maxThreads + ")";
     }
 
+    /**
+     * Groups the stalled calls. Once a call has been stalled for the grace period, the limit applies to its whole group.
+     *
+     * @return whether any call was rejected
+     */
     @Override
     public boolean enforce(List<Call> pending, long nowNanos) {
         if (!stalledSinceNanos.isEmpty()
@@ -71,7 +76,7 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
                 groups.computeIfAbsent(group, absent -> new ArrayList<>()).add(call);
                 stalledSinceNanos.put(call, previous.getOrDefault(call, nowNanos));
                 if (isPastGrace(call, nowNanos)) {
-                    // Outlasts this call, so that its timeout starts no new grace period.
+                    // Keep enforcing after this call has timed out, so that the group gets no new grace period.
                     enforcedUntilNanos.put(group, nowNanos + 2 * GRACE_NANOS);
                 }
             } else if (isReplicaRead(call) && previous.containsKey(call)) {
@@ -97,7 +102,7 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
     private @Nullable Group groupOf(Call call, long nowNanos) {
         CallDestination destination = call.destination();
         if (destination == null && call.slot == -1 && routes.isCluster()) {
-            return null; // queued behind another call, which counts
+            return null; // the call waits for an earlier call, which is counted instead
         }
         ShardRoute shard = destination instanceof ShardRoute route ? route : routes.owner(call.slot);
         boolean noPrimary = shard != null && shard.primary.openAddress() == null;
@@ -106,6 +111,7 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
             return null;
         }
         boolean blocking = call.traits.blocks(call.request);
+        // A blocking command that has been sent is expected to wait, and does not count.
         return blocking && call.sentTo != null ? null : new Group(noPrimary ? shard : null, blocking);
     }
 
@@ -121,6 +127,7 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
             return true; // an election ends within that time
         }
         NodeAddress node = call.sentTo;
+        // An unsent read gets a limited time to find a replica. A sent read is exempt unless it went to the primary.
         return node == null
                 ? nowNanos - call.invokedAtNanos < (call.held ? REROUTE_NANOS : GRACE_NANOS)
                 : shard == null || !node.equals(shard.primary.target());
@@ -140,7 +147,10 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
         return rejected;
     }
 
-    /** Failing a write in flight leaves its outcome unknown, so only a primary that stays silent causes that. */
+    /**
+     * Fails the call if that is allowed, and returns whether it did. A call in flight is failed only if its primary has been unavailable
+     * for the whole grace period, since a write's outcome is then unknown.
+     */
     private boolean reject(Call call, @Nullable ShardRoute shard, long nowNanos) {
         String waitReason = shard == null ? "the cluster did not serve its slot" : shard.waitReason();
         if (shard != null && isPastGrace(call, nowNanos)) {

@@ -17,7 +17,7 @@ public interface Scheduler {
     /** Blocks until the future is done, the time is up, or the thread is interrupted. The interrupt stays set. */
     void await(CompletableFuture<?> future, long timeoutNanos);
 
-    /** The simulation runs all callers on one thread, and tells them apart here. */
+    /** The calling thread. The simulation tests run all callers on one thread, and override this to give each caller its own identity. */
     default Thread currentThread() {
         return Thread.currentThread();
     }

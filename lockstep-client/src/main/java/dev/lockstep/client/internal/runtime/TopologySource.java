@@ -44,10 +44,12 @@ public interface TopologySource {
     /** Reports whether a new connection has reached the expected server. */
     void reportConnection(NodeAddress address, boolean expected, @Nullable ReplicationInfo info);
 
+    /** Whether a new connection has reached an unexpected primary, and the published topology does not reflect that yet. */
     default boolean isEvaluatingCompetingPrimary() {
         return false;
     }
 
+    /** How long a failover takes according to the servers' configuration; null if that is unknown. */
     default @Nullable FailoverTiming failoverTiming() {
         return null;
     }
@@ -68,7 +70,7 @@ public interface TopologySource {
 
     void awaitPrimary();
 
-    /** The source of a real deployment. */
+    /** Delegates to a real watcher. The watcher's methods have other names, but mean what the interface documents. */
     record WatcherAdapter(TopologyWatcher watcher) implements TopologySource {
         @Override
         public int slotCount() {

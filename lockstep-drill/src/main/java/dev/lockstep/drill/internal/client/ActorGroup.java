@@ -12,6 +12,10 @@ import java.util.SplittableRandom;
  */
 record ActorGroup(List<Actor> actors, int writerCount, int sharedWriterCount) {
 
+    /**
+     * Assigns the roles in thread order: writers with their own session, writers with the shared session, readers with their own session,
+     * and readers with the shared session and a random staleness bound of 50 to 500 ms.
+     */
     static ActorGroup of(int threads, long seed) {
         SplittableRandom random = new SplittableRandom(seed);
         int boundedReaderCount = Math.max(1, threads * 3 / 16);

@@ -73,8 +73,8 @@ final class ActorLoop implements Runnable {
     }
 
     /**
-     * Makes and records one call, after handing the session over through its token if the workload requests that. Returns the session for
-     * the next call.
+     * Makes and records one call, and returns the session for the next call. If the workload requests a hand-over, the session is first
+     * replaced by a new one that is created from its session token, as when a request moves to another process.
      */
     private ClientAdapter.Session call(ClientAdapter.Session session, Workload.PlannedCall next) {
         long startNanos = nanoClock.getAsLong();
@@ -108,6 +108,7 @@ final class ActorLoop implements Runnable {
                 CallOutcome.Kind.NOT_APPLIED, "hand-over: " + failure.getClass().getSimpleName());
     }
 
+    /** Executes the call, and returns the number to record: the value written or read, or the result of INCR. */
     private static long send(ClientAdapter.Session session, Workload.PlannedCall next) {
         Key key = next.key();
         return switch (next.op()) {

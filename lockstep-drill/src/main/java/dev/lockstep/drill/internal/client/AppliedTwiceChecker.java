@@ -12,10 +12,10 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Checks that INCR and RPUSH take effect at most once.
+ * Checks, in the calls that a drill has recorded, that INCR and RPUSH take effect at most once.
  *
- * <p>A list gives proof: an element that was pushed once appears twice. A counter shows it sooner. It has one caller, so a reply may
- * exceed the highest earlier reply by one, plus one for each call with an unknown outcome that is not yet accounted for.
+ * <p>Each list element is pushed once, so a duplicate in the final list is a violation. Each counter has a single caller, so an INCR reply
+ * may exceed the highest earlier reply only by one, plus one for each call with an unknown outcome that is not yet accounted for.
  */
 final class AppliedTwiceChecker implements Checker {
 
@@ -76,6 +76,7 @@ final class AppliedTwiceChecker implements Checker {
             if (call.outcome().kind() == CallOutcome.Kind.UNKNOWN) {
                 unknownIncrements++;
             } else if (call.ok()) {
+                // The reply minus 1 is the counter's value before this INCR.
                 checkSurplus(
                         call.value() - 1,
                         call.returnedNanos(),

@@ -13,10 +13,12 @@ import java.util.Set;
 /**
  * Checks that, while a shard has no primary, the client still serves the reads for which its replicas are fresh enough. A pure function.
  *
- * <p>During an outage the drill checks the replicas repeatedly over separate connections. These checks take the place of a time limit: a
- * read is evaluated if the replicas passed a steady series of checks after it began. It is a violation if it failed, or had not returned by
- * the last check of the outage. A stalled machine breaks the series, so fewer reads are evaluated. A wrong value is a violation even
- * without a series.
+ * <p>A fixed time limit for reads would fail on a stalled machine. Instead, the drill (a fault-injection test) checks the replicas
+ * repeatedly over separate connections. A <em>steady series</em> is a long enough run of successful checks without a large gap; it shows
+ * that the client had time to serve a read.
+ *
+ * <p>A read is evaluated only if a steady series followed its start, or if it returned a wrong value. An evaluated read is a violation if
+ * it failed, returned a wrong value, or had not returned by the last check of the outage.
  */
 final class AvailabilityChecker {
 
@@ -65,7 +67,10 @@ final class AvailabilityChecker {
                 : List.of(new Finding(Anomaly.READ_NOT_ANSWERED, checkedCount, violations));
     }
 
-    /** When the outage's fault was healed, or one began that is not harmless. */
+    /**
+     * The end of the period to evaluate: when the fault that caused the outage was healed, or when another fault outside
+     * {@link #HARMLESS_FAULTS} began, whichever is earlier.
+     */
     private static long undisturbedUntilNanos(ProbedOutage outage, List<FaultWindow> faults) {
         long endNanos = Long.MAX_VALUE;
         for (FaultWindow fault : faults) {

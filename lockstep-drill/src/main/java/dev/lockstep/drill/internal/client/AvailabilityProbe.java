@@ -74,6 +74,8 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
     @Override
     public void beforeFault(FaultKind kind, int shard, List<FaultKind> running) {
         threads.removeIf(thread -> !thread.isAlive());
+        // Probe only if the fault removes the primary, no active fault interferes, the previous probe has ended, and
+        // the client supports replica reads on this deployment.
         if (!AvailabilityChecker.OUTAGE_FAULTS.contains(kind)
                 || !AvailabilityChecker.HARMLESS_FAULTS.containsAll(running)
                 || !threads.isEmpty()
@@ -131,6 +133,7 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
                 .orElseThrow();
     }
 
+    /** The probe of one outage: prepared just before the fault is injected, and started just after. */
     private final class Outage {
         final int shard;
         final List<Long> replicaCheckTimesNanos = new CopyOnWriteArrayList<>();
@@ -148,7 +151,10 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
             this.prefix = keyPrefixInShard(shard);
         }
 
-        /** Returns whether the client reads from a replica, and the replicas have all that it has seen. */
+        /**
+         * Connects to the replicas and writes the test key. Then waits until the client reads from a replica, and all replicas have reached
+         * the primary's replication offset. Returns false if there is no replica, or a wait times out.
+         */
         boolean prepare() {
             for (LocalServer replica : servers.replicas(shard)) {
                 StatefulRedisConnection<String, String> connection = lettuceClient.connect(RedisURI.builder()
@@ -204,6 +210,7 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
             return replies.stream().allMatch(CompletableFuture::join);
         }
 
+        /** Whether the INFO reply is from a replica with the required replication ID ({@code history}) and at least the required offset. */
         private static boolean isReplicaAt(Position required, String reply) {
             ReplicationInfo info = ReplicationInfo.parse(reply);
             return info.role() == Role.REPLICA
@@ -233,8 +240,9 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
         }
 
         /**
-         * Runs the task on a new thread. When the task ends, so does the recorded outage, because a call that was sent may raise the offset
-         * that later reads require. A call that was never sent does not end it.
+         * Runs the task on a new thread, and stops the recording when the task ends. A call that reached a primary may raise the
+         * replication offset that the client requires of replicas, so later reads could rightly wait. If the call failed without being
+         * sent, the recording continues.
          */
         private void spawn(Runnable task) {
             threads.add(Daemons.start("drill-availability", () -> {

@@ -13,8 +13,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Extends each fault's time window until it contains the number of calls that a conclusive verdict requires. A fixed time or total would
- * not do: the machine may be slow, and a shard gets few calls once most of its keys have moved away.
+ * Keeps each fault's time window in a drill (a fault-injection test) open until enough calls have run in it for a conclusive verdict, both
+ * in total and on the affected shard. A fixed duration would be too short on a slow machine. A total alone would not suffice, because a
+ * shard gets few calls once most of its keys have moved away.
  */
 final class CallQuota implements FaultObserver {
 
@@ -32,7 +33,7 @@ final class CallQuota implements FaultObserver {
         CallCount baseline;
 
         long missingCalls = Long.MAX_VALUE;
-        long advancedAtNanos;
+        long lastProgressNanos;
     }
 
     private final Supplier<CallCount> counts;
@@ -61,13 +62,15 @@ final class CallQuota implements FaultObserver {
         long missing = missingCalls(window.shard(), Objects.requireNonNullElse(progress.baseline, count), count);
         if (missing != progress.missingCalls) {
             progress.missingCalls = missing;
-            progress.advancedAtNanos = window.settledNanos();
+            progress.lastProgressNanos = window.settledNanos();
         }
-        return missing > 0 && window.settledNanos() - progress.advancedAtNanos < MAX_STALL_NANOS;
+        return missing > 0 && window.settledNanos() - progress.lastProgressNanos < MAX_STALL_NANOS;
     }
 
+    /** The shortfall of calls in total plus the shortfall on the shard; 0 once both quotas are met. */
     private long missingCalls(int shard, CallCount before, CallCount after) {
-        // Each thread may have ended one call before the fault, and counted it after the baseline.
+        // Require one extra call per thread: a call that ended before the fault may have been counted after the
+        // baseline.
         long missingInTotal = FaultLoop.MIN_CALLS_PER_FAULT + (long) threads;
         long missingInShard = FaultLoop.MIN_CALLS_PER_FAULT / placement.shardCount() + (long) threads;
         for (Map.Entry<Integer, Long> slot : after.bySlot().entrySet()) {

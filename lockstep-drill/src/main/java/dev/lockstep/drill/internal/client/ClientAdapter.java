@@ -18,10 +18,11 @@ interface ClientAdapter extends AutoCloseable {
      * What an adapter needs to connect and to record its calls.
      *
      * @param uris the URI of the deployment, followed by that of a reader endpoint if there is one
-     * @param endpoint the simulated service that the URIs name; null if they name the servers
-     * @param isPrimaryPort whether a port is that of a primary now: for counting replica reads, never for routing
-     * @param shardNumber maps the client's name of a shard to its number: for the history, never for routing
-     * @param basicCallsOnly whether the workload leaves out durable writes, near caches, bounded reads and session tokens
+     * @param endpoint the simulated managed service that the URIs point to; null if they point directly to the servers
+     * @param isPrimaryPort whether a port currently belongs to a primary; used only to count replica reads
+     * @param shardNumber maps the client's name for a shard to the drill's shard index; used only to record reported data losses
+     * @param basicCallsOnly whether the workload omits Lockstep's extra features: writes that wait for replicas, near caches, reads with a
+     *     maximum staleness, and session tokens
      */
     record Context(
             List<String> uris,
@@ -54,7 +55,7 @@ interface ClientAdapter extends AutoCloseable {
     /** Classifies a failed call. */
     CallOutcome classifyFailure(RuntimeException failure);
 
-    /** The losses and rollbacks that the client has reported so far. */
+    /** The data losses that the client has reported so far. */
     ClientReports reports();
 
     /** Reads that a replica answered; -1 if that cannot be counted. */
@@ -67,7 +68,11 @@ interface ClientAdapter extends AutoCloseable {
     interface Session {
         void set(String key, String value);
 
-        /** Null if there is no such key. */
+        /**
+         * Reads a key, and returns null if it does not exist.
+         *
+         * @param op the kind of read, which selects where it is served: by the primary, a replica or a near cache
+         */
         @Nullable
         String get(String key, Op op);
 
@@ -76,7 +81,10 @@ interface ClientAdapter extends AutoCloseable {
         /** Appends to a list. Waits for as many replicas as {@code op} requires, if the client supports that. */
         void append(String key, String element, Op op);
 
-        /** Returns a session that continues from what this one has seen, as another process would; this one if the client has none. */
+        /**
+         * Simulates passing the session to another process: returns a new session that is created from this session's token, and so reads
+         * nothing older than this session has seen. Returns {@code this} if the client has no session tokens.
+         */
         default Session handOver() {
             return this;
         }

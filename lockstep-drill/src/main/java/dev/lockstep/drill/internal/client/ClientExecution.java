@@ -45,7 +45,7 @@ public final class ClientExecution implements AutoCloseable {
         this.observed = servers.observed();
     }
 
-    /** Drills Lockstep, and plain Lettuce as control. */
+    /** Runs the drill on Lockstep and, for comparison, on plain Lettuce. */
     public static DrillResult run(DrillSettings settings, DrillListener listener) throws InterruptedException {
         return run(
                 settings,
@@ -75,6 +75,7 @@ public final class ClientExecution implements AutoCloseable {
                                 step.fault().kind()))) {
             probe = new AvailabilityProbe(servers, uris);
         }
+        // A fault can freeze the clients only if they run in a child JVM.
         if (schedule.pausesApplication()) {
             try (ApplicationProcess application = new ApplicationProcess(uris, settings, observed::roles)) {
                 return execute(application, application.process());
@@ -93,6 +94,11 @@ public final class ClientExecution implements AutoCloseable {
         }
     }
 
+    /**
+     * Runs the workload and the faults. The application's first client is the client under test.
+     *
+     * @param process the child JVM that runs the clients; null if they run in this JVM
+     */
     private DrillResult execute(ClientApplication application, @Nullable LocalProcess process)
             throws InterruptedException {
         listener.onPhase("running");
@@ -145,6 +151,7 @@ public final class ClientExecution implements AutoCloseable {
                 SlotOwners.currentOwners(servers.deployment(), observed.shardCount());
         List<ClientResult> results = new ArrayList<>();
         for (ClientRecord client : records) {
+            // Availability was probed only for the client under test, which comes first.
             ClientJudge.Conditions clientConditions = results.isEmpty() ? conditions.withOutages(outages) : conditions;
             results.add(client.evaluate(
                     observed.primaryChanges(), servers.placement().snapshot(), slotOwners, clientConditions));

@@ -39,7 +39,7 @@ record ClientHistory(
         finalValues = Map.copyOf(finalValues);
     }
 
-    /** A refused read reports a rollback for every shard that may have its key. */
+    /** A read that the client rejected because of a rollback counts as a rollback report for every shard that may have owned its key. */
     private List<ReportedRollback> rollbacksReportedBy(RecordedCall read) {
         return IntStream.range(0, placement.shardCount())
                 .filter(shard -> placement.mayOwn(shard, key(read).slot(), read.invokedNanos(), read.returnedNanos()))

@@ -67,6 +67,8 @@ final class ClientJudge {
      */
     static ClientResult judge(
             String name, List<String> settings, ClientHistory history, Conditions conditions, long readsByReplica) {
+        // Drop the findings for guarantees that the client does not support, and empty those for features that it did
+        // not use.
         List<Finding> findings = Stream.concat(
                         Checker.all(conditions.faults()).stream().flatMap(checker -> checker.check(history).stream()),
                         AvailabilityChecker.check(conditions.outages(), conditions.faults()).stream())
@@ -91,6 +93,10 @@ final class ClientJudge {
         return !history.reports().basicCallsOnly() || !OPTIONAL_FEATURE_ANOMALIES.contains(finding.anomaly());
     }
 
+    /**
+     * Any violation gives INVALID. Otherwise, collects every reason why the evidence is insufficient; with no such reason, the verdict is
+     * VALID.
+     */
     private static Verdict verdict(
             ClientHistory history, List<Finding> findings, Conditions conditions, long readsByReplica) {
         List<String> invalidReasons = new ArrayList<>();
@@ -143,7 +149,10 @@ final class ClientJudge {
                 inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);
     }
 
-    /** A client that stays on a demoted primary still gets its reads answered, so the number of calls does not show it. */
+    /**
+     * Whether a write succeeded after recovery from the last fault. Only a write shows that the client found the new primary, because a
+     * demoted primary still serves reads.
+     */
     private static boolean wroteAfterTheFaults(ClientHistory history, Conditions conditions) {
         long lastRecoveryNanos = conditions.faults().stream()
                 .mapToLong(FaultWindow::settledNanos)

@@ -32,6 +32,7 @@ final class ClientProgram implements PodMain.Program<CallCount> {
     List<Key> connect(Setup setup, NodeRoles currentRoles) {
         roles = currentRoles;
         String endpoint = setup.endpoint();
+        // The last argument, basicCallsOnly, is false: the workload uses all of Lockstep's features.
         ClientAdapter.Context context = new ClientAdapter.Context(
                 setup.uris(),
                 endpoint == null ? null : new DrillEndpoint(endpoint),

@@ -28,6 +28,8 @@ final class ClientStatistics {
             }
         }
         List<AcknowledgedWrites> writes = AcknowledgedWrites.of(history);
+        // The three sums are: acknowledged writes, lost writes, and writes falsely reported as lost. The final -1
+        // means that the client makes no durable writes (writes that wait for replicas).
         return new Figures(
                 history.calls().size(),
                 failures,
@@ -51,13 +53,20 @@ final class ClientStatistics {
         return call.outcome().kind() == CallOutcome.Kind.UNCONFIRMED;
     }
 
-    /** A write that a failover undid before replicas held it is known to have been executed, so it does not count. */
+    /**
+     * Whether the call is a write that may or may not have been executed. This excludes a durable write that a failover undid, which is
+     * known to have been executed.
+     */
     private static boolean isUnknown(RecordedCall call) {
         return call.outcome().kind() == CallOutcome.Kind.UNKNOWN
                 && !call.op().isRead()
                 && !call.outcome().failure().equals(LockstepAdapter.NOT_DURABLE);
     }
 
+    /**
+     * Computes the median, p99, longest call, and longest time without a success. Time in which the application was frozen is excluded. The
+     * percentiles cover only operations that all clients perform alike; the longest call includes any wait for a session token.
+     */
     private static Figures.Times latencies(ClientHistory history, long lengthNanos, Predicate<Op> opFilter) {
         List<RecordedCall> calls = history.callsByReturn().stream()
                 .filter(call -> opFilter.test(call.op()))

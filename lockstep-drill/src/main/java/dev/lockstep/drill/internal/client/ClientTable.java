@@ -83,14 +83,16 @@ public final class ClientTable {
                 client -> Formats.millis(client.figures().writes().stall()));
         table.addCount("failed calls", client -> client.figures().callsFailed());
         table.addStatistic("median read / write", client -> formatMedians(client.figures()));
-        ClientResult control = result.clients().get(1);
-        long stale = violationCount(control, Anomaly.OWN_WRITE_NOT_READ);
+        ClientResult comparisonClient = result.clients().get(1);
+        long stale = violationCount(comparisonClient, Anomaly.OWN_WRITE_NOT_READ);
+        // The first client is Lockstep. told() is the number of rollbacks (losses of data that a session had seen)
+        // that it reported.
         return table.text()
                 + "\nWith lagging replicas, a failover and a restart, Lockstep always read what it had written"
                 + (result.clients().get(0).figures().told() > 0 ? " or reported its loss" : "")
                 + (stale == 0
-                        ? ",\nand this time so did " + control.name()
-                        : ",\nbut " + control.name() + " got an older value " + Formats.count(stale, "time"))
+                        ? ",\nand this time so did " + comparisonClient.name()
+                        : ",\nbut " + comparisonClient.name() + " got an older value " + Formats.count(stale, "time"))
                 + ".\n";
     }
 
@@ -146,6 +148,8 @@ public final class ClientTable {
     /** Failures by their reason, the most frequent first, such as {@code timed out 3, not connected 2}. */
     public static String formatFailures(Figures figures) {
         Map<String, Long> failures = new HashMap<>(figures.failures());
+        // Leave out writes that were executed, but not confirmed by replicas in time. The table has a separate row for
+        // them.
         failures.computeIfPresent(
                 LockstepAdapter.NOT_DURABLE, (reason, count) -> count - Math.max(0, figures.unconfirmed()));
         return failures.entrySet().stream()

@@ -39,6 +39,7 @@ final class ConfirmedWrites {
     @Nullable
     RecordedCall findMissedWrite(int key, long valueRead, long cutoffNanos, long readEndNanos) {
         List<RecordedCall> writes = writesByKeyId.getOrDefault(key, List.of());
+        // Binary search: low becomes the number of writes that were acknowledged before the cutoff.
         int low = 0;
         int high = writes.size();
         while (low < high) {

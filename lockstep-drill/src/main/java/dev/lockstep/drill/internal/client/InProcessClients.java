@@ -22,8 +22,8 @@ final class InProcessClients implements ClientApplication {
             List<ClientAdapter.Connector> clients, ClientAdapter.Context context, DrillSettings.Load load, long seed) {
         this.timeout = load.timeout();
         try {
-            // The control connects first. The first client loads Lettuce's classes, which could exceed Lockstep's
-            // timeout.
+            // Connect in reverse order, so that Lockstep is last. The first client to connect loads Lettuce's classes,
+            // which could take longer than Lockstep's timeout.
             for (int i = clients.size() - 1; i >= 0; i--) {
                 runs.add(0, new ClientRun(clients.get(i).connect(context), load, seed, context));
             }

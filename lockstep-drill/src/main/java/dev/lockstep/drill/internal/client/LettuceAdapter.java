@@ -131,6 +131,7 @@ final class LettuceAdapter implements ClientAdapter {
     public ClientReports reports() {
         Map<Promise, String> unsupported =
                 primaryOnly ? Map.of(Promise.REPLICA_READS, "it connects only to the primary") : Map.of();
+        // Lettuce reports no rollbacks, lost writes, emptied shards or unconfirmed writes, and makes basic calls only.
         return new ClientReports(List.of(), Map.of(), List.of(), false, unsupported, true);
     }
 

@@ -70,6 +70,8 @@ final class LockstepAdapter implements ClientAdapter {
                     @Override
                     public void onWritesLost(LostWrites writes) {
                         writes.writes().forEach(write -> lostWritesByKey.merge(write.keyText(), 1L, Long::sum));
+                        // confirmedToo(): even writes that replicas had confirmed may be lost, as when a primary
+                        // restarts empty.
                         if (writes.confirmedToo()) {
                             emptiedShards.add(new ClientReports.ShardEmptied(
                                     context.nanoClock().getAsLong(),
@@ -113,6 +115,10 @@ final class LockstepAdapter implements ClientAdapter {
                 "every 10th read from " + NEAR_CACHE_SPEC);
     }
 
+    /**
+     * There are three kinds of actors (workload threads): readers with a staleness bound, actors that share the client's default session,
+     * and actors with a dedicated session. Only a dedicated session can be handed over, so the others have a null successor.
+     */
     @Override
     public Session openSession(Actor actor) {
         if (actor.boundNanos() > 0 && !context.basicCallsOnly()) {
@@ -148,9 +154,10 @@ final class LockstepAdapter implements ClientAdapter {
     }
 
     /**
-     * Calls through the views of one session.
+     * Sends each call through the matching view of one session.
      *
-     * @param successor hands the session over; null for a shared session
+     * @param session the view that reads from any node that is fresh enough for the session
+     * @param successor creates the session that replaces this one in a hand-over; null for a shared session
      */
     private record ViewSession(
             View<String, String> primary,
@@ -201,8 +208,13 @@ final class LockstepAdapter implements ClientAdapter {
         }
     }
 
-    /** An actor's own session, which it may hand over to a new session through its token. */
+    /**
+     * Wraps an actor's own session. A hand-over serializes the session's token and continues in a new session created from it, as another
+     * process would.
+     */
     private Session dedicatedSession(Actor actor, dev.lockstep.client.Session session) {
+        // After a rollback (the loss of data that the session has seen), every fourth thread's read fails; the other
+        // threads are only notified.
         OnRollback rollbackPolicy =
                 actor.thread() % 4 == 3 && !context.basicCallsOnly() ? OnRollback.FAIL : OnRollback.REPORT;
         View<String, String> view = session.session().onRollback(rollbackPolicy);

@@ -48,6 +48,7 @@ final class LossChecker implements Checker {
         for (AcknowledgedWrites writes : AcknowledgedWrites.of(history)) {
             Key key = writes.key();
             List<RecordedCall> lost = writes.lost();
+            // APPEND_DURABLE was confirmed by all replicas, and APPEND_TO_ONE by one replica.
             for (RecordedCall write : lost) {
                 if ((write.op() == Op.APPEND_DURABLE || (write.op() == Op.APPEND_TO_ONE && mustSurvive(history, write)))
                         && faults.stream().noneMatch(fault -> history.mayBeEmptiedBy(fault, write))) {
@@ -69,6 +70,7 @@ final class LossChecker implements Checker {
                                 + (reportsLosses ? "" : "; no failover can have lost them all")));
             }
             if (reportedCount > lost.size() && history.primaryChanges().isEmpty()) {
+                // A false report belongs to no single call, so its time is given as 0.
                 falseReports.add(new Violation(
                         Anomaly.LOSS_MADE_UP,
                         0,

@@ -52,7 +52,9 @@ final class LossWindows {
             writes.lost().stream().filter(write -> write.op() == Op.APPEND).forEach(lost::add);
         }
         for (int i = 0; i < changes.size(); i++) {
+            // The exact time of a change is unknown: it lies between earliestNanos() and latestNanos().
             PrimaryChange change = changes.get(i);
+            // The same node before and after the change means that the primary restarted.
             if (change.oldPrimary().equals(change.newPrimary())) {
                 changes.subList(i + 1, changes.size()).stream()
                         .filter(next -> next.shard() == change.shard()
@@ -114,6 +116,8 @@ final class LossWindows {
 
     /** Whether a write to this slot that was present at {@code confirmedNanos} may be gone for a read that ends at {@code readEndNanos}. */
     boolean mayBeLost(int slot, long confirmedNanos, long readEndNanos) {
+        // Case 1: a failover may have happened before the read ended, its shard may have owned the slot, and the write
+        // (or the slot's arrival in the shard) falls within its loss window.
         for (Window window : windows) {
             PrimaryChange change = window.change;
             if (change.earliestNanos() <= readEndNanos
@@ -126,6 +130,7 @@ final class LossWindows {
                 return true;
             }
         }
+        // Case 2: the write preceded a primary's restart, and the restarted primary may have served the read.
         for (InterimPrimary interim : interimPrimaries) {
             PrimaryChange restart = interim.restart;
             if (confirmedNanos <= restart.latestNanos()
@@ -135,12 +140,13 @@ final class LossWindows {
                 return true;
             }
         }
+        // Case 3: a failover interrupted a move of the slot.
         return mayBeLostInSlotMove(slot, confirmedNanos, readEndNanos);
     }
 
     /**
-     * Whether a failover can have lost this acknowledged write: nothing that survived was sent after it, and the old primary could
-     * still take it. For a shard whose slots do not move.
+     * Whether a failover may have lost this acknowledged write: the write returned after a loss window opened, and began before the old
+     * primary stepped down. Valid only for a shard whose slots do not move.
      */
     boolean mayBeLostInFailover(RecordedCall write) {
         return windows.stream()

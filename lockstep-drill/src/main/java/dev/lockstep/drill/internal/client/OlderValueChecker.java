@@ -19,6 +19,8 @@ final class OlderValueChecker implements Checker {
         ConfirmedWrites confirmed = new ConfirmedWrites(history);
         List<Violation> violations = new ArrayList<>();
         long checkedCount = 0;
+        // Check the reads from the primary. FOREIGN is a value that the workload never wrote, which another checker
+        // reports.
         for (RecordedCall read : history.calls()) {
             if (read.op() != Op.READ_PRIMARY || !read.ok() || read.value() == RecordedCall.FOREIGN) {
                 continue;
@@ -30,6 +32,8 @@ final class OlderValueChecker implements Checker {
                 violations.add(violation(read.returnedNanos(), read.describe(history.key(read)), missedWrite));
             }
         }
+        // Check the final value of each register (a string key overwritten with increasing numbers), as if it were
+        // read after all calls, at time Long.MAX_VALUE.
         for (Key key : history.keys()) {
             long[] finalValues = history.finalValues().get(key.id());
             if (key.type() != Key.Type.REGISTER || finalValues == null || finalValues[0] == RecordedCall.FOREIGN) {

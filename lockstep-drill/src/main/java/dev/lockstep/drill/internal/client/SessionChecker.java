@@ -50,7 +50,7 @@ final class SessionChecker implements Checker {
 
     private record SessionShard(int session, int shard) {}
 
-    /** The newest call by which a session wrote, and by which it read, one key. */
+    /** The calls with the highest value that a session has written to one key, and has read from it. */
     private static final class Floor {
         @Nullable
         RecordedCall newestWrite;
@@ -58,7 +58,10 @@ final class SessionChecker implements Checker {
         @Nullable
         RecordedCall newestRead;
 
-        /** All calls that wrote or read it; kept only if some may be undone without a report. */
+        /**
+         * All of the session's reads and writes of the key. Filled only if the client's guarantees allow some of them to be undone without
+         * a report.
+         */
         final List<RecordedCall> allCalls = new ArrayList<>();
 
         long earliestInvokedNanos() {
@@ -96,12 +99,15 @@ final class SessionChecker implements Checker {
             if (floor == null || isRollbackReportedDuring(read, floor)) {
                 return;
             }
+            // Find an earlier call with a higher value than this read returned. The session's own write takes
+            // precedence over a read.
             RecordedCall missed = floor.newestWrite != null && read.value() < floor.newestWrite.value()
                     ? floor.newestWrite
                     : floor.newestRead;
             if (missed == null || read.value() >= missed.value()) {
                 return;
             }
+            // If the read is allowed to miss that call, look for the highest value that it is not allowed to miss.
             if (mayMiss(read, missed)) {
                 missed = floor.allCalls.stream()
                         .filter(seen -> read.value() < seen.value() && !mayMiss(read, seen))
@@ -129,6 +135,10 @@ final class SessionChecker implements Checker {
                             || lossWindows.mayBeLost(slot, earliestNanos, read.returnedNanos()));
         }
 
+        /**
+         * Records a violation, as an unreported rollback if a failover may have lost the value. Ignores a loss in an interrupted slot move,
+         * which no client can detect.
+         */
         private void addViolation(RecordedCall read, RecordedCall missed, Anomaly anomaly, String verb) {
             int slot = history.key(read).slot();
             if (lossWindows.mayBeLostInSlotMove(slot, missed.returnedNanos(), read.returnedNanos())) {
@@ -144,6 +154,10 @@ final class SessionChecker implements Checker {
                             + (rolledBack ? "; a failover undid it and nobody said so" : "")));
         }
 
+        /**
+         * Replays the history up to the given time: reported rollbacks remove the floors that they affect, and completed calls raise
+         * floors.
+         */
         private void advanceTo(long nowNanos) {
 
             for (;

@@ -24,6 +24,7 @@ final class StalenessChecker implements Checker {
         List<Violation> violations = new ArrayList<>();
         long checkedCount = 0;
         for (RecordedCall read : history.calls()) {
+            // FOREIGN is a value that the workload never wrote, which another checker reports.
             if (read.op() != op || !read.ok() || read.value() == RecordedCall.FOREIGN) {
                 continue;
             }

@@ -49,7 +49,10 @@ final class SwitchoverChecker implements Checker {
                 : List.of(new Finding(Anomaly.LOST_IN_SWITCHOVER, checkedCount, violations));
     }
 
-    /** The appends that returned during the switchover, or would have but for a pause, and that certainly went to its shard. */
+    /**
+     * Selects the appends that certainly went to the switchover's shard, and either returned during the switchover or were delayed past its
+     * end because the application was frozen.
+     */
     private static List<RecordedCall> appendsDuring(
             FaultWindow switchover, List<RecordedCall> appends, ClientHistory history) {
         return appends.stream()
@@ -65,6 +68,10 @@ final class SwitchoverChecker implements Checker {
                 .toList();
     }
 
+    /**
+     * Whether the append overlapped an application pause that began before the switchover ended ({@code healedNanos}), and returned before
+     * the deployment had recovered ({@code settledNanos}).
+     */
     private static boolean wasFrozenDuring(FaultWindow switchover, RecordedCall append, ClientHistory history) {
         return append.returnedNanos() <= switchover.settledNanos()
                 && history.pauses().windows().stream()

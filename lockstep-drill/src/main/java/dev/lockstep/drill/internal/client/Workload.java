@@ -32,6 +32,17 @@ final class Workload {
         this.random = new SplittableRandom(seed * 31 + actor.thread());
     }
 
+    /**
+     * Draws the next call.
+     *
+     * <ul>
+     *   <li>An actor with a staleness bound only reads, half of the time through its near cache.
+     *   <li>Other readers: 50% replica reads, 25% session reads, 25% near-cache reads.
+     *   <li>Writers: 26% SET, 5% INCR, 9% RPUSH, 28% replica reads, 12% session reads, 11% near-cache reads, 9% primary reads.
+     * </ul>
+     *
+     * <p>One in 100 SETs and one in 200 reads request a session hand-over.
+     */
     PlannedCall next() {
         if (actor.boundNanos() > 0) {
             return read(random.nextBoolean() ? Op.READ_BOUNDED : Op.READ_NEAR_BOUNDED, anyRegister());

@@ -36,6 +36,7 @@ final class WorkloadKeys {
     }
 
     private void add(String name, Key.Type type, int writer) {
+        // Rotate through the slot ranges by writer, and by the key's index among its writer's keys.
         String keyName = nameInSlotRange(name, (writer + keys.size() % KEYS_PER_WRITER) % SLOT_RANGES);
         keys.add(new Key(keys.size(), keyName, type, writer, SlotHash.getSlot(keyName)));
     }
@@ -69,7 +70,7 @@ final class WorkloadKeys {
         return keys.get(writer * KEYS_PER_WRITER + REGISTERS_PER_WRITER + 1);
     }
 
-    /** The list to which its writer appends durably. */
+    /** The list whose writer waits until all replicas hold each element. */
     Key durableList(int writer) {
         return keys.get(writer * KEYS_PER_WRITER + REGISTERS_PER_WRITER + 2);
     }

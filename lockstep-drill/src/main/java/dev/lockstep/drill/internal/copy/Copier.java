@@ -30,8 +30,8 @@ final class Copier implements AutoCloseable {
     private static final int MAX_EXITS = 200;
 
     /**
-     * Stops process $1 until the script's stdin closes. That also happens if the drill is killed: the copier then resumes, and finds its
-     * own stdin closed.
+     * Sends SIGSTOP to process $1, prints a line to confirm that, and sends SIGCONT when the script's stdin closes. Stdin also closes if
+     * the drill is killed; the copier then resumes, finds its own stdin closed, and exits.
      */
     private static final String FREEZE_SCRIPT =
             "trap '' INT TERM HUP PIPE; kill -s STOP $1 || exit; echo; read -r line; kill -s CONT $1";
@@ -49,7 +49,7 @@ final class Copier implements AutoCloseable {
         }
     }
 
-    /** What the supervisor does when a copier ends because its source has lost its data. */
+    /** What the supervisor does when a copier refuses to continue, and exits, because its source has lost its data. */
     enum SourceLossPolicy {
         /** Reports it like any other exit. */
         UNEXPECTED,
@@ -64,11 +64,15 @@ final class Copier implements AutoCloseable {
     private final Runnable onStateReported;
     private final Consumer<Exit> onExit;
     private final List<String> keyByKeyReports = new CopyOnWriteArrayList<>();
-    private final Map<Process, CompletableFuture<Exit>> superseded = new ConcurrentHashMap<>();
+    /** The future exits of the processes that {@link #supersede} replaced while they were still alive. */
+    private final Map<Process, CompletableFuture<Exit>> supersededExits = new ConcurrentHashMap<>();
+
     private @Nullable Process process;
-    private @Nullable Process frozen;
+    private @Nullable Process frozenProcess;
     private long fullCopies;
+    /** Non-null once {@link #startFinalRun} has disabled restarts. */
     private @Nullable CompletableFuture<Exit> finalExit;
+
     private boolean shouldRun;
     private int exitCount;
     private SourceLossPolicy sourceLossPolicy = SourceLossPolicy.UNEXPECTED;
@@ -122,6 +126,7 @@ final class Copier implements AutoCloseable {
                     new ProcessBuilder(commandLine).redirectErrorStream(true).start();
             process = child;
             Writer writer = new OutputStreamWriter(child.getOutputStream(), StandardCharsets.UTF_8);
+            // The last input line tells the copier whether to accept a data loss at the source.
             writer.write(String.join("\n", stdinLines.get()) + "\n" + (sourceLossPolicy == SourceLossPolicy.ACCEPTED)
                     + "\n");
             writer.flush(); // stays open, because the copier ends when its input does
@@ -161,7 +166,7 @@ final class Copier implements AutoCloseable {
 
     /** Returns false if the state is that of a former process, or was printed before a freeze. */
     private synchronized boolean updateState(Process child, CopierState newState) {
-        if (process != child || frozen == child) {
+        if (process != child || frozenProcess == child) {
             return false;
         }
         if (newState.phase() == SyncProgress.Phase.FULL_COPY && state.phase() != SyncProgress.Phase.FULL_COPY) {
@@ -177,9 +182,9 @@ final class Copier implements AutoCloseable {
     }
 
     private synchronized void onProcessExited(Process child, String lastOutput) {
-        CompletableFuture<Exit> supersededExit = superseded.remove(child);
+        CompletableFuture<Exit> supersededExit = supersededExits.remove(child);
         if (process != child && supersededExit == null) {
-            return; // killed
+            return; // kill() has already detached this process
         }
         int code = child.onExit().join().exitValue();
         Exit exit = new Exit(code, lastOutput + " (exit code " + code + ")");
@@ -240,7 +245,7 @@ final class Copier implements AutoCloseable {
         Process child;
         synchronized (this) {
             child = process;
-            frozen = child;
+            frozenProcess = child;
             state = CopierState.NONE;
         }
         try {
@@ -264,14 +269,14 @@ final class Copier implements AutoCloseable {
         }
         shell.onExit().join();
         synchronized (this) {
-            frozen = null;
+            frozenProcess = null;
         }
     }
 
     /** Starts another copier while the current one still exists. The current one's exit is reported only through the returned future. */
     synchronized CompletableFuture<Exit> supersede() {
         CompletableFuture<Exit> exit = new CompletableFuture<>();
-        superseded.put(Objects.requireNonNull(process), exit);
+        supersededExits.put(Objects.requireNonNull(process), exit);
         process = null;
         start();
         return exit;
@@ -285,6 +290,8 @@ final class Copier implements AutoCloseable {
     @Override
     public void close() {
         kill();
-        superseded.keySet().forEach(former -> former.destroyForcibly().onExit().join());
+        supersededExits
+                .keySet()
+                .forEach(former -> former.destroyForcibly().onExit().join());
     }
 }

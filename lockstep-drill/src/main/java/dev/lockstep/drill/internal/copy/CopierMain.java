@@ -67,6 +67,8 @@ final class CopierMain {
                         .listener(listener))
                 .start()) {
             started = true;
+            // Accept cut-over requests ("orders") from the drill, and print the progress until a requested cut-over
+            // has completed.
             sync.acceptOrders(Verify.between(source, target), CutOverListener.NONE);
             do {
                 System.out.println(CopierState.of(sync.progress()).toLine());

@@ -7,7 +7,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The progress that a drill's copier process reports, aggregated over the shards (lanes) of the source.
+ * The progress that a copier (the child process that runs {@code sync} in a drill) reports, aggregated over the source's shards.
+ * {@link SyncProgress} has one {@code Lane} per shard.
  *
  * @param phase the phase of the shard that is furthest behind
  * @param part the fraction of the snapshots that has been copied, from 0 to 1; -1 if their sizes are not known
@@ -31,6 +32,7 @@ record CopierState(
     private static final String LINE_PREFIX = "copy\t";
     private static final int FIELD_COUNT = 9;
 
+    /** The state of a copier that is not running, or has not reported yet. */
     static final CopierState NONE = new CopierState(SyncProgress.Phase.CONNECTING, -1, 0, 0, 0, false, 0, "");
 
     static CopierState of(SyncProgress progress) {

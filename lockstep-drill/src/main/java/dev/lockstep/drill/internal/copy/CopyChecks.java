@@ -137,7 +137,10 @@ final class CopyChecks {
         return all.stream().limit(MAX_EVIDENCE).toList();
     }
 
-    /** Counters that have not grown by what was acknowledged, in words, by key. */
+    /**
+     * Describes, by key, each counter that is below the sum of its acknowledged increments, or exceeds that sum by more than the increments
+     * with an unknown outcome.
+     */
     static Map<String, String> wrongCounters(
             Map<String, CopyLedger.CounterTotal> sums, Map<String, KeyContent> target) {
         Map<String, String> violations = new TreeMap<>();

@@ -23,8 +23,11 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The last step of a copy drill: requests a cut-over (the switch from source to target) while the writer is still writing, performs the
- * operator's steps from docs/migrate.md, and checks how the copier processes exit.
+ * The last step of a copy drill (the fault-injection test of {@code sync}): requests a cut-over (the switch from source to target) while
+ * the writer is still writing, performs the operator's steps from docs/migrate.md, and checks how the copier processes exit.
+ *
+ * <p>A cut-over stops writes with CLIENT PAUSE. If the source forbids that command, the cut-over must prompt the operator to stop the
+ * writers. The drill's writer then only polls, like an idle queue consumer.
  */
 final class CopyCutOver {
 
@@ -46,7 +49,9 @@ final class CopyCutOver {
     private final CopyVerifier verifier;
     private final List<String> steps = new CopyOnWriteArrayList<>();
     private final List<String> violations = new ArrayList<>();
+    /** Completes when the cut-over prompts the operator to stop the writers. */
     private final CompletableFuture<Long> stopRequestedAtNanos = new CompletableFuture<>();
+
     private List<CompletableFuture<Copier.Exit>> restartedExits = List.of();
 
     CopyCutOver(CopySource source, CopySide target, Copiers copiers, Waiter waiter, CopyVerifier verifier) {
@@ -64,7 +69,7 @@ final class CopyCutOver {
      */
     CopyResult.CutOver run(boolean sourcePauses, DrillListener listener) throws InterruptedException {
         for (LocalServer sentinel : source.side().deployment().sentinels()) {
-            // A paused primary does not answer its Sentinels.
+            // A paused primary does not answer its Sentinels, so keep them from starting a failover.
             sentinel.command("SENTINEL", "SET", PRIMARY_NAME, "down-after-milliseconds", "" + SOURCE_PAUSE.toMillis());
         }
         source.writer().resumeWithoutCatchUp();
@@ -78,6 +83,7 @@ final class CopyCutOver {
             downtime = stopRequestedAtNanos.isDone()
                     ? Duration.ofNanos(endNanos - stopRequestedAtNanos.join())
                     : result.cutOver().paused();
+            // The prompt must appear if, and only if, the source cannot pause writes.
             if (stopRequestedAtNanos.isDone() == sourcePauses) {
                 violations.add(
                         sourcePauses
@@ -87,6 +93,7 @@ final class CopyCutOver {
             TimeUnit.MILLISECONDS.sleep(LINGER_MILLIS);
             violations.addAll(checkExits(exits, exit -> exit.code() == CopierMain.EXIT_CUT_OVER, "the copier"));
             disconnectWriterAndUnpause();
+            // Start the copiers again; checkRestartRefused() verifies that they refuse to copy.
             restartedExits = copiers.startFinalRuns();
         } else {
             source.writer().abort();
@@ -127,6 +134,7 @@ final class CopyCutOver {
                         source.writer().switchToPolling();
                     }
                 });
+        // give() submits the request to the copiers, and blocks until its result arrives.
         FutureTask<OrderedCutOver> requestTask = new FutureTask<>(request::give);
         Thread thread = Daemons.start("drill-order", requestTask);
         try {
@@ -151,7 +159,10 @@ final class CopyCutOver {
         return null;
     }
 
-    /** Writes that the pause blocks must not run when it ends. It must end, because it also blocks the scripts of the final checks. */
+    /**
+     * Ends CLIENT PAUSE, which would block the scripts of the final checks. Disconnects the writer first, so that its blocked writes do not
+     * run when the pause ends.
+     */
     private void disconnectWriterAndUnpause() throws InterruptedException {
         CopyWriter writer = source.writer();
         if (stopRequestedAtNanos.isDone() && !waiter.tryAwait(writer::hasPolled, EXIT_TIMEOUT)) {

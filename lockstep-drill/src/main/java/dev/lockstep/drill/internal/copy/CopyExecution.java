@@ -112,6 +112,8 @@ public final class CopyExecution implements AutoCloseable {
         CopyPlan plan = CopyPlan.of(settings);
         listener.onPhase("starting servers: " + plan.source().id() + " and "
                 + plan.target().id());
+        // Start the target in parallel with the source. It needs no proxies for cutting links (false), and has no
+        // PSYNC restrictions (null).
         CompletableFuture<CopySide> targetStartup = CompletableFuture.supplyAsync(() -> CopySide.start(
                 "target",
                 plan.target(),
@@ -208,7 +210,8 @@ public final class CopyExecution implements AutoCloseable {
         List<String> injectionFailures = new ArrayList<>();
         try {
             runTracks();
-            // A copier that has lost a connection in the last fault still shows the phase that it had.
+            // A copier that lost a connection in the last fault still reports its previous phase, so first wait for
+            // its error (trouble()) to clear.
             waiter.tryAwait(() -> copiers.state().trouble().isEmpty(), LIVE_TIMEOUT);
             awaitLive(() -> copiers.state().isLive());
         } catch (IllegalStateException e) {
@@ -246,8 +249,8 @@ public final class CopyExecution implements AutoCloseable {
     }
 
     /**
-     * Injects the faults in order, each once the copy has reached its phase. A member's fault waits for that member. A server fault waits
-     * for any member, because the others may have faults of their own just then.
+     * Injects the faults in order, each once the copy has reached the fault's planned phase. A fault that targets a member waits for that
+     * member to be live. A server fault waits for any one member, because other tracks may have taken the other members down.
      */
     private void runTrack(List<PlannedFault> track) throws InterruptedException {
         for (PlannedFault planned : track) {
@@ -270,6 +273,8 @@ public final class CopyExecution implements AutoCloseable {
 
     /** Whether the full copy has reached this fraction, or is already complete. */
     private boolean hasCopiedFraction(CopierState state, double fraction) {
+        // part() is the copied fraction of the snapshots. It is negative if their sizes are unknown; then estimate
+        // from the number of keys.
         boolean reached = state.part() >= 0
                 ? state.part() >= fraction
                 : state.keys() >= fraction * settings.keys() / settings.members();
@@ -286,6 +291,7 @@ public final class CopyExecution implements AutoCloseable {
         }
     }
 
+    /** Runs the extra checks for a source that refuses PSYNC, and is therefore copied key by key. Does nothing for other sources. */
     private void verifyKeyByKeyCopy(CopyVerifier verifier, long lengthNanos) {
         SourceWithoutPsync restrictions = plan.restrictions();
         KnownValueMonitor valueMonitor = source.valueMonitor();
@@ -309,6 +315,8 @@ public final class CopyExecution implements AutoCloseable {
         if (hasSeveralMembers()) {
             verifier.addMonitorFinding(duplicateMonitor.finding());
             verifier.add(injector.memberFaults().finding());
+            // After a slot has moved to another member's shard, two members follow that shard, so the members' total
+            // exceeds the shard count.
             if (lastState.shards() <= source.side().shards()) {
                 verifier.markInconclusive("no slot has moved to the shard of another member");
             }

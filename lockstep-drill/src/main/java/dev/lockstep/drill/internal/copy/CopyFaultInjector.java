@@ -18,9 +18,12 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
 /**
- * Injects and heals the faults of a copy drill, in the source, the target and the copier processes. A fault is over when both deployments
- * have recovered, or the affected member (one of several copiers) has. The method for each fault returns a description of its target for
- * the report.
+ * Injects and heals the faults of a copy drill (the fault-injection test of {@code sync}), in the source, the target and the copier
+ * processes. A fault is over when both deployments have recovered, or the affected member (one of several copiers) has.
+ *
+ * <p>A fault's <em>selector</em> is a random number below 1,000. It chooses the target, and also serves as a random delay in milliseconds
+ * or a random size. For a member's fault, it is the member's index. The method for each fault returns a description of its target for the
+ * report.
  */
 final class CopyFaultInjector {
 
@@ -100,6 +103,7 @@ final class CopyFaultInjector {
                     }
                 },
                 "drill-killer");
+        // Some faults also kill the copier halfway through. Faults that stop the writer do this in their own method.
         boolean killsMeanwhile = planned.alsoKillsCopier() && !planned.has(Trait.STOPS_WRITES);
         if (killsMeanwhile) {
             killerThread.start();
@@ -189,6 +193,8 @@ final class CopyFaultInjector {
         CopySide side = source.side();
         LocalServer primary = side.primary(planned.selector());
         List<LocalServer> replicas = side.deployment().replicas(primary);
+        // Prefer a replica from which the copier does not replicate. Priority 0 keeps the other replicas from being
+        // promoted.
         LocalServer successor = replicas.stream()
                 .filter(replica ->
                         CopySide.replicationField(replica, "connected_slaves").equals("0"))
@@ -260,6 +266,7 @@ final class CopyFaultInjector {
         return side.label(node) + " for " + Formats.duration(planned.duration());
     }
 
+    /** Up to {@link #SLOTS_PER_MOVE} successive slots of the primary, from a pseudo-random start. */
     private static List<Integer> slotRange(LocalServer primary, int selector) {
         int[] ports = SlotOwners.ownerPorts(primary);
         List<Integer> owned = IntStream.range(0, ports.length)
@@ -271,8 +278,8 @@ final class CopyFaultInjector {
     }
 
     /**
-     * The slots of the keys that are being written, which excludes the static {@code filler:} keys, so that the copier must read keys while
-     * they move.
+     * The slots of keys that the workload keeps writing, so that the copier must read keys while they move. The pattern excludes the static
+     * {@code filler:} keys.
      */
     private static List<Integer> busySlots(LocalServer primary) {
         return CopySide.keys(primary, "[^f]*").stream()
@@ -286,6 +293,9 @@ final class CopyFaultInjector {
     /** Slots that go from one primary to another. */
     record Move(LocalServer from, LocalServer to, List<Integer> slots) {}
 
+    /**
+     * Chooses two different primaries and the slots to move: busy slots if the side refuses PSYNC (has restrictions), otherwise a range.
+     */
     private static Move chooseMove(CopySide side, int selector) {
         List<LocalServer> primaries = side.deployment().primaries();
         LocalServer from = primaries.get(selector % primaries.size());

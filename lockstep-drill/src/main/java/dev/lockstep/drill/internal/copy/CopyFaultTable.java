@@ -18,13 +18,16 @@ final class CopyFaultTable {
     enum Trait {
         /** The source loses writes that it had acknowledged. */
         LOSES_WRITES,
-        /** A source with replicas may fail over, and lose such writes. */
+        /** A source with replicas may fail over, and so lose acknowledged writes. */
         MAY_FAIL_OVER,
-        /** The writer pauses during the fault. If the copier is also killed, that happens after the change, not during it. */
+        /**
+         * The drill's writer pauses during the fault. If the plan also kills the copier process, it does so after the source has been
+         * emptied or replaced.
+         */
         STOPS_WRITES,
-        /** The fault makes sense only once the copy is live. */
+        /** The fault is injected only once the initial copy is complete and the target follows the source's writes. */
         NEEDS_LIVE_COPY,
-        /** The source needs proxies between its servers. */
+        /** The fault cuts connections between the source's servers, which must therefore run behind proxies. */
         CUTS_LINKS,
         /** The fault targets one member (one of several copier processes), while other faults continue. */
         TARGETS_MEMBER
@@ -32,7 +35,7 @@ final class CopyFaultTable {
 
     /** Injects the fault and heals it. Returns a description of its target. */
     interface Action {
-        String inject(CopyFaultInjector injector, PlannedFault strike) throws InterruptedException;
+        String inject(CopyFaultInjector injector, PlannedFault planned) throws InterruptedException;
     }
 
     record Row(DurationRange durationRange, Action action, Set<Trait> traits) {
@@ -53,27 +56,27 @@ final class CopyFaultTable {
             case KILL_COPIER -> row(millis(0, 800), CopyFaultInjector::restartCopier);
             case CUT_COPIER -> row(NO_TIME, CopyFaultInjector::killConnections);
             case KILL_SOURCE ->
-                row(millis(500, 3_000), (injector, strike) -> injector.killPrimary(injector.source(), strike))
+                row(millis(500, 3_000), (injector, planned) -> injector.killPrimary(injector.source(), planned))
                         .with(Trait.MAY_FAIL_OVER);
             case LOSE_SOURCE ->
                 row(millis(200, 1_000), CopyFaultInjector::failOverToStaleReplica)
                         .with(Trait.MAY_FAIL_OVER, Trait.CUTS_LINKS);
             case FREEZE_SOURCE ->
-                row(millis(500, 4_000), (injector, strike) -> injector.freezeNode(injector.source(), strike))
+                row(millis(500, 4_000), (injector, planned) -> injector.freezeNode(injector.source(), planned))
                         .with(Trait.MAY_FAIL_OVER);
             case KILL_TARGET ->
-                row(millis(500, 3_000), (injector, strike) -> injector.killPrimary(injector.target(), strike));
+                row(millis(500, 3_000), (injector, planned) -> injector.killPrimary(injector.target(), planned));
             case LOSE_TARGET ->
                 row(
                         NO_TIME,
-                        (injector, strike) -> injector.restartWithTruncatedAof(injector.target(), strike.selector()));
+                        (injector, planned) -> injector.restartWithTruncatedAof(injector.target(), planned.selector()));
             case FREEZE_TARGET ->
-                row(millis(500, 4_000), (injector, strike) -> injector.freezeNode(injector.target(), strike));
+                row(millis(500, 4_000), (injector, planned) -> injector.freezeNode(injector.target(), planned));
             case MOVE_TARGET_SLOTS ->
-                row(NO_TIME, (injector, strike) -> injector.moveSlots(injector.target(), strike.selector()))
+                row(NO_TIME, (injector, planned) -> injector.moveSlots(injector.target(), planned.selector()))
                         .with(Trait.NEEDS_LIVE_COPY);
             case MOVE_SOURCE_SLOTS ->
-                row(NO_TIME, (injector, strike) -> injector.moveSlots(injector.source(), strike.selector()))
+                row(NO_TIME, (injector, planned) -> injector.moveSlots(injector.source(), planned.selector()))
                         .with(Trait.NEEDS_LIVE_COPY);
             case REWIND_SOURCE -> row(NO_TIME, CopyFaultInjector::rewindSource).with(Trait.LOSES_WRITES);
             case EMPTY_SOURCE ->
@@ -82,31 +85,31 @@ final class CopyFaultTable {
             case EXCHANGE_SOURCE ->
                 row(NO_TIME, CopyFaultInjector::exchangeSource).with(Trait.STOPS_WRITES);
             case BREAK_FEED ->
-                row(NO_TIME, (injector, strike) -> injector.keyByKeyFaults().breakFeed(strike.selector()));
+                row(NO_TIME, (injector, planned) -> injector.keyByKeyFaults().breakFeed(planned.selector()));
             case FLUSH_SOURCE ->
-                row(NO_TIME, (injector, strike) -> injector.keyByKeyFaults().flush(strike.selector()))
+                row(NO_TIME, (injector, planned) -> injector.keyByKeyFaults().flush(planned.selector()))
                         .with(Trait.LOSES_WRITES);
             case SWAP_SOURCE ->
-                row(NO_TIME, (injector, strike) -> injector.keyByKeyFaults().swap(strike.selector()));
+                row(NO_TIME, (injector, planned) -> injector.keyByKeyFaults().swap(planned.selector()));
             case KILL_MEMBER ->
                 row(
                                 millis(0, 800),
-                                (injector, strike) -> injector.memberFaults().kill(strike))
+                                (injector, planned) -> injector.memberFaults().kill(planned))
                         .with(Trait.TARGETS_MEMBER);
             case REPLACE_MEMBER ->
                 row(
                                 millis(0, 800),
-                                (injector, strike) -> injector.memberFaults().replace(strike))
+                                (injector, planned) -> injector.memberFaults().replace(planned))
                         .with(Trait.TARGETS_MEMBER);
             case FREEZE_MEMBER ->
                 row(
                                 millis(500, 4_000),
-                                (injector, strike) -> injector.memberFaults().freeze(strike))
+                                (injector, planned) -> injector.memberFaults().freeze(planned))
                         .with(Trait.TARGETS_MEMBER);
             case SUPERSEDE_MEMBER ->
                 row(
                                 millis(0, 1_500),
-                                (injector, strike) -> injector.memberFaults().supersede(strike))
+                                (injector, planned) -> injector.memberFaults().supersede(planned))
                         .with(Trait.TARGETS_MEMBER);
         };
     }

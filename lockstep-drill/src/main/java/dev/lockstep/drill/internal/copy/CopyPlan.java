@@ -15,8 +15,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The plan of a copy drill, derived only from its settings: the topologies of source and target, and which fault is injected when. Each
- * fault waits until the deployments have recovered from the previous one in its {@linkplain #tracks track}.
+ * The plan of a copy drill (the fault-injection test of {@code sync}), derived only from its settings: the topologies of source and target,
+ * and which fault is injected when. Faults are grouped into {@linkplain #tracks tracks}, which run in parallel. Within a track, each fault
+ * waits for recovery from the previous fault.
  *
  * @param distances the round-trip times between the copier process and each side
  * @param restrictions how the source refuses PSYNC; null if it allows PSYNC
@@ -61,7 +62,9 @@ record CopyPlan(
 
     private static final int MILLIS_PER_FAULT = 10_000;
     private static final Duration ROUND_DURATION = Duration.ofSeconds(20);
+    /** Longer than the 10 s lease by which a copier process owns its share of the copy. */
     private static final Duration LONGER_THAN_LEASE = Duration.ofMillis(10_500);
+
     private static final int BREAK_FEED_COUNT = 10;
     private static final List<Kind> KINDS = List.of(Kind.STANDALONE, Kind.SENTINEL, Kind.CLUSTER);
     private static final int[] ROUND_TRIP_MILLIS = {0, 30, 150};
@@ -75,7 +78,8 @@ record CopyPlan(
 
     static CopyPlan of(CopyDrillSettings settings) {
         SplittableRandom random = new SplittableRandom(settings.seed());
-        // A generator of its own, because a further draw from the other would change the faults of every seed.
+        // Use a separate generator, because an extra draw from the main generator would change the faults of every
+        // seed.
         SplittableRandom environmentRandom = new SplittableRandom(settings.seed() ^ ENVIRONMENT_SEED_SALT);
         Distances distances = new Distances(randomRoundTrip(environmentRandom), randomRoundTrip(environmentRandom));
         if (settings.members() > 1) {
@@ -103,6 +107,8 @@ record CopyPlan(
                 remaining.addAll(applicableFaults(settings, source, target));
             }
             CopyFault fault = remaining.remove(random.nextInt(remaining.size()));
+            // Every second kill of the copier falls into the full copy. Any other fault that allows it does so with a
+            // chance of 1 in 4.
             boolean duringFullCopy = fault == CopyFault.KILL_COPIER
                     ? kills++ % 2 == 0
                     : !CopyFaultTable.of(fault).has(Trait.NEEDS_LIVE_COPY) && random.nextInt(4) == 0;
@@ -141,6 +147,8 @@ record CopyPlan(
         Duration pause = settings.duration().dividedBy(2L * remaining.size());
         List<PlannedFault> faults = new ArrayList<>();
         while (!remaining.isEmpty()) {
+            // Random order, a delay of 20% to 180% of the average pause, a duration below 800 ms, and no extra kill of
+            // the copier.
             faults.add(new PlannedFault(
                     remaining.remove(random.nextInt(remaining.size())),
                     InjectionPhase.LIVE,
@@ -155,9 +163,11 @@ record CopyPlan(
     }
 
     /**
-     * Plans a drill with several members (copier processes that share the copy). A replacement waits 10 s for its predecessor's lease to
-     * expire, so the faults of a round overlap: three members are taken down 4 s apart, the last after a freeze, while the servers have
-     * their own faults. Every fourth seed has a Sentinel target, and every third adds latency to the target.
+     * Plans a drill with several members (copier processes that share the copy), in rounds of 20 s.
+     *
+     * <p>In each round, three members are taken down about 4 s apart, and the last of them is frozen first. These faults overlap, because a
+     * replacement waits 10 s for its predecessor's lease to expire. In parallel, a primary of each side is killed, and source slots move
+     * twice. Every fourth seed has a Sentinel target, and every third adds latency to the target.
      */
     private static CopyPlan withMembers(CopyDrillSettings settings, SplittableRandom random) {
         List<PlannedFault> faults = new ArrayList<>();
@@ -226,7 +236,10 @@ record CopyPlan(
         return KINDS.get(random.nextInt(KINDS.size()));
     }
 
-    /** Whether a chosen fault applies to these kinds. If a kill is the only fault, the seed must pick a kind with failovers. */
+    /**
+     * Whether at least one configured fault applies to these topologies. If the only fault kills a primary, a randomly chosen topology for
+     * that side must also support failover.
+     */
     private static boolean isSuitable(CopyDrillSettings settings, Kind source, Kind target) {
         boolean singleFault = settings.faults().size() == 1;
         boolean cannotFailOver = singleFault
@@ -269,7 +282,10 @@ record CopyPlan(
         return possible.get(exchange.selector() % possible.size());
     }
 
-    /** A cluster source refuses cross-slot commands. A cluster target with high latency can apply only a few of them per second. */
+    /**
+     * Chooses whether the keys of one command share a slot. They must for a cluster source, which refuses cross-slot commands. They mostly
+     * do for a cluster target with high latency, to which only a few cross-slot commands per second can be applied.
+     */
     CopyWorkload.SlotLayout slotLayout(Kind sourceKind) {
         if (sourceKind == Kind.CLUSTER) {
             return CopyWorkload.SlotLayout.SHARED;

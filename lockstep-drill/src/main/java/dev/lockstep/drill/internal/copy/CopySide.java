@@ -93,6 +93,7 @@ final class CopySide implements AutoCloseable {
         return restrictions;
     }
 
+    /** The URI for the process that runs {@code sync}. If the servers refuse PSYNC, the URI names the restricted ACL user. */
     String uriForCopier() {
         return restrictions == null ? uri() : uri().replace("://:", "://" + SourceWithoutPsync.USER + ":");
     }

@@ -36,6 +36,8 @@ final class CopySource implements AutoCloseable {
         this.plan = plan;
         this.settings = settings;
         this.waiter = waiter;
+        // Only a source that refuses PSYNC needs the monitor. Its values may roll back in a failover, unless PSYNC is
+        // disabled with rename-command, which rules out replicas.
         this.valueMonitor = plan.restrictions() == null
                 ? null
                 : new KnownValueMonitor(!plan.restrictions().commandsRenamed());
@@ -46,6 +48,7 @@ final class CopySource implements AutoCloseable {
         CopySide side = CopySide.start(
                 "source",
                 kind,
+                // If several copier processes (members) share the copy, a cluster has two shards for each.
                 settings.members() > 1 ? 2 * settings.members() : CopySide.DEFAULT_SHARDS,
                 plan.has(Trait.CUTS_LINKS),
                 plan.distances().source(),
@@ -68,7 +71,7 @@ final class CopySource implements AutoCloseable {
         return current.side();
     }
 
-    /** Null if the source allows PSYNC. */
+    /** The monitor that checks that the target shows only values that the source had; null if the source allows PSYNC. */
     @Nullable
     KnownValueMonitor valueMonitor() {
         return valueMonitor;
@@ -83,7 +86,7 @@ final class CopySource implements AutoCloseable {
         SideAndWriter former = current;
         former.writer().stop();
         current = startSource(plan.sourceAfter(planned));
-        former.close(); // only now: a new source that reused one of its ports would look like the same source
+        former.close(); // close last: a new source that reused one of the old ports would look like the same source
         hadLossyFault = false;
         fill();
         writer().start();

@@ -35,7 +35,9 @@ final class CopyVerifier {
     private final CopySource source;
     private final CopySide target;
     private final Waiter waiter;
+    /** The result of each check: how many items were checked ({@code judged}), and how many were wrong ({@code found}). */
     private final List<Judged> findings = new ArrayList<>();
+
     private final List<String> inconclusiveReasons = new ArrayList<>();
 
     CopyVerifier(CopySource source, CopySide target, Waiter waiter) {
@@ -122,12 +124,14 @@ final class CopyVerifier {
     /** Runs {@code lockstep verify}. */
     void verify() throws InterruptedException {
         try {
+            // patience() limits how long differing keys are rechecked, and named() how many of them are listed.
             VerifyResult result = Verify.between(
                             Deployment.parse(source.side().deployment().uri()),
                             Deployment.parse(target.deployment().uri()))
                     .patience(VERIFY_SETTLE_TIMEOUT)
                     .named(MAX_REPORTED_KEYS)
                     .run();
+            // functions() describes the Redis function libraries that differ.
             List<String> evidence = new ArrayList<>(result.functions());
             result.differences().forEach(difference -> evidence.add(difference.key() + ": " + difference.findings()));
             add(new Judged(
@@ -135,6 +139,7 @@ final class CopyVerifier {
                     result.keys(),
                     result.differing() + result.functions().size(),
                     CopyChecks.limitEvidence(evidence)));
+            // Unsettled keys kept changing, so they could not be compared.
             if (result.unsettled() > 0) {
                 markInconclusive("lockstep verify could not settle " + result.unsettled() + " keys, such as "
                         + result.unsettledKeys().get(0));

@@ -35,7 +35,7 @@ final class CopyWorkload {
     /** How many of the initial keys differ from one source to the next. */
     private static final int KEY_OFFSET_PER_SOURCE = 5_000;
 
-    /** A drill with fewer initial keys is a quick trial, and its hot key is small. */
+    /** With fewer initial keys than this, the drill is a quick trial, and the sample load's frequently written key starts small. */
     private static final int KEYS_FOR_LARGE_HOT_KEY = 3_000;
 
     private static final int WRITES_PER_CROSS_SLOT_WRITE = 2_000;
@@ -54,7 +54,9 @@ final class CopyWorkload {
     private final SplittableRandom random;
     private final SampleLoad sample;
     private final @Nullable KnownValueMonitor valueMonitor;
+    /** A running number that makes values and list elements unique. */
     private long serial;
+
     private long writeCount;
 
     /**
@@ -111,8 +113,8 @@ final class CopyWorkload {
     }
 
     /**
-     * The writes that create one initial key. The keys cover all types, and one in fifty expires. Those of the sample load come with the
-     * first.
+     * The writes that create the initial key with this index. The first {@link #KEY_GROUPS} keys are streams with a consumer group. The
+     * other keys cover the remaining types, and one in fifty expires. Index 0 also creates the initial keys of the sample load.
      */
     List<CopyWrite> initialWrites(int index) {
         List<CopyWrite> commands = new ArrayList<>();
@@ -161,6 +163,7 @@ final class CopyWorkload {
         return 90_000L + random.nextInt(600_000);
     }
 
+    /** Whether the source refuses PSYNC, and is therefore copied key by key. */
     boolean isKeyByKey() {
         return valueMonitor != null;
     }
@@ -189,6 +192,7 @@ final class CopyWorkload {
         } else if (roll < 18) {
             return CopyWrite.of("PFCOUNT").key(key("distinct", group, 0));
         } else if (roll < 28 && slotLayout == SlotLayout.ANY) {
+            // The ANY layout implies that the source is not a cluster, so it has databases 1 and 2.
             return (random.nextBoolean() ? hashOrSortedSetWrite(group) : expiryWrite(group))
                     .inDatabase(1 + random.nextInt(2));
         }

@@ -52,22 +52,25 @@ final class CopyWriter implements AutoCloseable {
     private final NetworkThreads threads = NetworkThreads.start(2, new NettyCustomizer() {
         @Override
         public void afterBootstrapInitialized(Bootstrap bootstrap) {
+            // The proxies add no latency to connections from this local address.
             bootstrap.localAddress(LocalDeployment.NEAR_ADDRESS, 0);
         }
     });
     private final Lockstep source;
     private final CopyWorkload workload;
     private final CopyLedger ledger = new CopyLedger();
+    /** Held while a batch is in flight, and while the writer is paused. */
     private final Semaphore batchPermit = new Semaphore(1, true);
+
     private final int writesPerSecond;
     private final Waiter waiter;
-    private final Map<String, Exclusive<String, String>> exclusivesByHashTag = new HashMap<>();
+    private final Map<String, Exclusive<String, String>> transactionConnectionsByHashTag = new HashMap<>();
     private final Thread thread = Daemons.create("drill-writer", this::writeLoop);
     private volatile boolean stopped;
     private volatile boolean catchUpEnabled = true;
     private volatile boolean pollOnly;
-    private volatile boolean polled;
-    private volatile boolean behind;
+    private volatile boolean pollAnswered;
+    private volatile boolean behindSchedule;
     private volatile boolean mayHaveLostWrites;
     private volatile @Nullable RuntimeException failure;
     private boolean closed;
@@ -137,6 +140,7 @@ final class CopyWriter implements AutoCloseable {
         thread.start();
     }
 
+    /** Sends batches at the configured rate until stopped. After {@link #switchToPolling}, sends only polls. */
     private void writeLoop() {
         long startNanos = waiter.nanoClock().getAsLong();
         long acknowledgedAtStart = ledger.countAcknowledged();
@@ -153,13 +157,14 @@ final class CopyWriter implements AutoCloseable {
                 } finally {
                     batchPermit.release();
                 }
+                // In a key-by-key drill, only acknowledged writes count toward the rate.
                 long completed =
                         workload.isKeyByKey() ? ledger.countAcknowledged() - acknowledgedAtStart : sent + batchSize;
                 long nextBatchNanos = startNanos + completed * TimeUnit.SECONDS.toNanos(1) / writesPerSecond;
                 long nowNanos = waiter.nanoClock().getAsLong();
                 if (workload.isKeyByKey() && catchUpEnabled) {
                     // This drill is about its rate, so the writer makes up for writes that were refused or missed.
-                    behind = nextBatchNanos < nowNanos;
+                    behindSchedule = nextBatchNanos < nowNanos;
                     TimeUnit.NANOSECONDS.sleep(Math.max(nextBatchNanos - nowNanos, MIN_PAUSE_NANOS));
                 } else if (nextBatchNanos > nowNanos) {
                     TimeUnit.NANOSECONDS.sleep(nextBatchNanos - nowNanos);
@@ -177,12 +182,13 @@ final class CopyWriter implements AutoCloseable {
         }
     }
 
+    /** Sends the commands of an idle queue consumer, which find no work and change no data. */
     private void poll() throws InterruptedException {
         for (SampleLoad.Command poll : SampleLoad.polls()) {
             try {
                 send(source.primary().within(TIMEOUT).async(), CopyWrite.of(poll))
                         .get();
-                polled = true;
+                pollAnswered = true;
             } catch (ExecutionException e) {
                 TimeUnit.NANOSECONDS.sleep(MIN_PAUSE_NANOS); // a consumer tries again
             }
@@ -199,11 +205,12 @@ final class CopyWriter implements AutoCloseable {
         for (int i = 0; i < replies.size(); i++) {
             recordOutcome(batch.get(i), replies.get(i));
         }
+        // A pipelined transaction fails asynchronously, so its connection can be discarded only now.
         for (int i = 0; i < replies.size(); i++) {
             if (workload.isKeyByKey()
                     && !batch.get(i).parts().isEmpty()
                     && replies.get(i).isCompletedExceptionally()) {
-                closeExclusive(batch.get(i).firstKey());
+                closeTransactionConnection(batch.get(i).firstKey());
             }
         }
     }
@@ -230,7 +237,7 @@ final class CopyWriter implements AutoCloseable {
      */
     private CompletableFuture<?> runTransaction(CopyWrite write) {
         try {
-            Exclusive<String, String> connection = exclusive(write.firstKey());
+            Exclusive<String, String> connection = transactionConnection(write.firstKey());
             if (workload.isKeyByKey()) {
                 return pipelineTransaction(connection.async(), write);
             }
@@ -241,13 +248,14 @@ final class CopyWriter implements AutoCloseable {
                     ? CompletableFuture.failedFuture(new RedisCommandExecutionException("discarded"))
                     : CompletableFuture.completedFuture(result);
         } catch (RuntimeException e) {
-            closeExclusive(write.firstKey());
+            closeTransactionConnection(write.firstKey());
             return CompletableFuture.failedFuture(e);
         }
     }
 
     /**
-     * Saves two round trips. The outcome is less certain, but this drill includes a FLUSHDB, after which counters cannot be checked anyway.
+     * Pipelines MULTI, the commands and EXEC, which saves two round trips. The recorded outcome is less certain. That is acceptable in a
+     * key-by-key drill, whose FLUSHDB fault prevents checking the counters anyway.
      */
     private static CompletableFuture<?> pipelineTransaction(
             RedisAsyncCommands<String, String> commands, CopyWrite write) {
@@ -261,12 +269,12 @@ final class CopyWriter implements AutoCloseable {
     }
 
     /** Each slot with transactions has one connection, which is kept until it fails. */
-    private Exclusive<String, String> exclusive(String key) {
-        return exclusivesByHashTag.computeIfAbsent(hashTag(key), tag -> source.exclusive(key));
+    private Exclusive<String, String> transactionConnection(String key) {
+        return transactionConnectionsByHashTag.computeIfAbsent(hashTag(key), tag -> source.exclusive(key));
     }
 
-    private void closeExclusive(String key) {
-        Exclusive<String, String> broken = exclusivesByHashTag.remove(hashTag(key));
+    private void closeTransactionConnection(String key) {
+        Exclusive<String, String> broken = transactionConnectionsByHashTag.remove(hashTag(key));
         if (broken != null) {
             broken.close();
         }
@@ -298,10 +306,10 @@ final class CopyWriter implements AutoCloseable {
 
     /** Whether the writer is still making up for missed writes. */
     boolean isBehind() {
-        return behind;
+        return behindSchedule;
     }
 
-    /** Creates the consumer groups and the hot key again, after a flush. */
+    /** Recreates the first initial keys after a FLUSHDB. They include the consumer groups, which later writes need. */
     void recreateConsumerGroups() throws InterruptedException {
         pause();
         try {
@@ -334,7 +342,7 @@ final class CopyWriter implements AutoCloseable {
 
     /** Whether the source has answered a poll since {@link #switchToPolling}. */
     boolean hasPolled() {
-        return polled;
+        return pollAnswered;
     }
 
     /** Stops without waiting for replies, which a paused source does not send. Those writes have the outcome "unknown". */
@@ -359,7 +367,7 @@ final class CopyWriter implements AutoCloseable {
         stopped = true;
         if (!closed) {
             closed = true;
-            exclusivesByHashTag.values().forEach(Exclusive::close);
+            transactionConnectionsByHashTag.values().forEach(Exclusive::close);
             source.close();
             threads.close();
         }

@@ -49,9 +49,9 @@ final class EmptySourceFault {
     }
 
     /**
-     * Empties the primary and checks the target. Then refills the source, accepts the loss, and resumes the writes.
+     * Empties the primary and checks the target. Then refills the source, lets the copier accept the loss, and resumes the writes.
      *
-     * @throws IllegalStateException if the target did not hold everything before
+     * @throws IllegalStateException if the target does not catch up with the source before the fault
      */
     void inject(LocalServer primary, PlannedFault planned, CopierRestart restartCopier) throws InterruptedException {
         CopyWriter writer = source.writer();
@@ -65,6 +65,8 @@ final class EmptySourceFault {
             if (planned.alsoKillsCopier()) {
                 restartCopier.run();
             }
+            // Wait for either outcome: the loss is handled correctly, or the target loses keys. Then determine whether
+            // it was handled.
             waiter.tryAwait(
                     () -> isLossHandled(primary, refusalsBefore)
                             || !keysLostInTarget(before).isEmpty(),
@@ -84,7 +86,10 @@ final class EmptySourceFault {
         return CopyChecks.lostKeys(before, current, epochMillisClock.getAsLong());
     }
 
-    /** Whether two copiers in a row have refused, or a replica with the data has taken over, as may happen on a busy machine. */
+    /**
+     * Whether the copier has exited because of the loss twice (once more after its restart), or a replica with the data has taken over, as
+     * may happen on a busy machine.
+     */
     private boolean isLossHandled(LocalServer primary, int refusalsBefore) {
         return copier.lossRefusalCount() >= refusalsBefore + 2
                 || (source.side().isReplaced(primary) && copier.state().inStep());

@@ -13,8 +13,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The faults of a copy drill whose source refuses PSYNC and is copied key by key: broken feeds (the connections on which the copier is
- * notified of changed keys), and commands that change keys without naming them. Each fault returns a description of its target.
+ * The faults of a copy drill (the fault-injection test of {@code sync}) whose source refuses PSYNC and is copied key by key: broken feeds
+ * (the connections on which the copier is notified of changed keys), and FLUSHDB and SWAPDB, which change keys without naming them. Each
+ * fault takes a random {@code selector} that chooses a primary, and returns a description of its target.
  */
 final class KeyByKeyFaults {
     /* The target must reflect a FLUSHDB or SWAPDB before the next fault. That fault may trigger a scan of all keys, which would hide that
@@ -65,6 +66,7 @@ final class KeyByKeyFaults {
         return feed.find() && "1".equals(String.valueOf(primary.command("CLIENT", "KILL", "ID", feed.group(1))));
     }
 
+    /** Flushes database 0 of a source primary, and checks that a sample of its keys disappears from the target. */
     String flush(int selector) throws InterruptedException {
         LocalServer primary = source.side().primary(selector);
         List<String> existsCommand = new ArrayList<>(List.of("EXISTS"));
@@ -78,6 +80,7 @@ final class KeyByKeyFaults {
         return "database 0 of " + source.side().label(primary);
     }
 
+    /** Writes a marker key to database 1, swaps databases 1 and 2, and checks that the marker also moves in the target. */
     String swap(int selector) throws InterruptedException {
         LocalServer primary = source.side().primary(selector);
         LocalServer targetPrimary = target.deployment().primary();

@@ -35,7 +35,7 @@ import java.util.stream.Collectors;
  * {@code db1 key}.
  */
 final class KeyspaceReader {
-    /* It leaves flushing to Lettuce, which now and then ignores flushCommands() on a connection that it has just opened. */
+    /* Pipelining relies on Lettuce's auto-flush, because Lettuce sometimes ignores flushCommands() on a newly opened connection. */
 
     /**
      * The type, expiry and value of one key.
@@ -77,6 +77,7 @@ final class KeyspaceReader {
 
     static Map<String, KeyContent> readKeys(CopySide side, Collection<String> keys) {
         Map<String, KeyContent> contents = new HashMap<>();
+        // Group the keys by the port of their primary. With a single shard, all keys go under the placeholder 0.
         Map<Integer, List<String>> keysByPort = keys.stream()
                 .collect(Collectors.groupingBy(key -> side.shards() == 1
                         ? 0
@@ -223,7 +224,10 @@ final class KeyspaceReader {
         return text.append(']').toString();
     }
 
-    /** A read that finds nothing can create a consumer without pending entries, and no server replicates that. */
+    /**
+     * Whether the fields describe a consumer without pending entries. Such consumers are ignored, because an XREADGROUP that finds nothing
+     * can create one, and no server replicates that.
+     */
     private static boolean isIdleConsumer(List<?> fields) {
         int pelCountIndex = fields.indexOf("pel-count");
         return fields.contains("seen-time")

@@ -17,17 +17,17 @@ import java.util.concurrent.atomic.AtomicLong;
  * never shows a value that the source did not have. Thread-safe.
  */
 final class KnownValueMonitor implements AutoCloseable {
-    /* Write number n makes the list `witness:(n mod KEYS)` hold n twice. Between the commands of its script the list has one element,
-     * which nobody can see at the source. A batch of the writer has fewer of these writes than there are keys, so the values of one
-     * key only grow, even if a cluster redirects some writes. */
+    /* Write number n sets the list `witness:(n mod KEY_COUNT)` to [n, n] in one script. The intermediate state [n] is never visible at the
+     * source, so it must not be visible at the target. A batch of the drill's writer contains at most one such write per key, so a key's
+     * values only grow, even if cluster redirects reorder the batch. */
 
-    static final int KEYS = 100;
+    static final int KEY_COUNT = 100;
 
     private static final String PREFIX = "witness:";
     private static final long POLL_INTERVAL_MILLIS = 20;
     private static final String WRITE_SCRIPT = "redis.call('DEL', KEYS[1]) redis.call('RPUSH', KEYS[1], ARGV[1])"
             + " return redis.call('RPUSH', KEYS[1], ARGV[1])";
-    private static final String READ_ALL_SCRIPT = "local all = {} for i = 1, " + KEYS + " do"
+    private static final String READ_ALL_SCRIPT = "local all = {} for i = 1, " + KEY_COUNT + " do"
             + " local list = redis.pcall('LRANGE', '" + PREFIX + "' .. (i - 1), 0, -1)"
             + " all[i] = list.err or table.concat(list, ' ') end return all";
 
@@ -35,8 +35,8 @@ final class KnownValueMonitor implements AutoCloseable {
     private final AtomicLong writeCount = new AtomicLong();
     private final ScheduledExecutorService reader =
             Executors.newSingleThreadScheduledExecutor(task -> Daemons.create("drill-reader", task));
-    private final String[] lastValues = new String[KEYS];
-    private final long[] latestWriteNumbers = new long[KEYS];
+    private final String[] lastValues = new String[KEY_COUNT];
+    private final long[] latestWriteNumbers = new long[KEY_COUNT];
     private final List<String> violations = new ArrayList<>();
     private long checkedCount;
 
@@ -51,7 +51,7 @@ final class KnownValueMonitor implements AutoCloseable {
         long number = writeCount.incrementAndGet();
         return CopyWrite.of("EVAL")
                 .args(WRITE_SCRIPT, 1)
-                .key(PREFIX + number % KEYS)
+                .key(PREFIX + number % KEY_COUNT)
                 .args(number);
     }
 
@@ -81,8 +81,9 @@ final class KnownValueMonitor implements AutoCloseable {
             return;
         }
         checkedCount++;
+        // A valid value is the same write number twice. 0 stands for any other value.
         long number = value.matches("(\\d{1,18}) \\1") ? Long.parseLong(value.substring(value.indexOf(' ') + 1)) : 0;
-        if (number == 0 || number % KEYS != key || number > writeCount.get()) {
+        if (number == 0 || number % KEY_COUNT != key || number > writeCount.get()) {
             violations.add(PREFIX + key + " was [" + value + "] in the target, and never in the source");
         } else if (number < latestWriteNumbers[key] && !mayRollBack) {
             violations.add(PREFIX + key + " went back from write " + latestWriteNumbers[key] + " to write " + number);

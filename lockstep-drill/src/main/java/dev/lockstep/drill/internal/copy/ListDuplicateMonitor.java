@@ -17,8 +17,8 @@ import java.util.stream.Stream;
  * applied twice, which a later full copy would hide from the final checks. Thread-safe.
  */
 final class ListDuplicateMonitor implements AutoCloseable {
-    /* It looks at each list by itself: during a full copy an element may be in an old list and in a new one. A node refuses the keys of
-     * other nodes, which pcall ignores. */
+    /* Each list is checked separately: the workload moves elements between lists, so during a full copy an element may be in both its old
+     * and its new list. The script runs on every node, and pcall ignores the errors for keys that belong to other nodes. */
 
     private static final long POLL_INTERVAL_MILLIS = 100;
     /** ARGV: the list keys. Returns the number of non-empty lists, followed by a message for each duplicate. */

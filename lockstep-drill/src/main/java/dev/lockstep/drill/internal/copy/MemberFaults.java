@@ -20,8 +20,9 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * The faults of a copy drill with several members: copier processes that share one copy, each with its own spool (on-disk buffer). Each
- * fault returns a description of its target. Several threads may inject faults at once, each into a different member.
+ * The faults of a copy drill with several members: processes that share one {@code sync} job, each with its own spool (on-disk buffer). A
+ * planned fault's {@code selector()} is the index of its member. Each fault returns a description of its target. Several threads may inject
+ * faults at once, each into a different member.
  */
 final class MemberFaults {
 
@@ -68,8 +69,8 @@ final class MemberFaults {
     }
 
     /**
-     * Freezes a member until a successor has taken over, and checks that it then exits. It resumes with buffered writes that its successor
-     * has already applied.
+     * Freezes a member until a successor has taken over, then resumes it and checks that it exits. The resumed process still holds buffered
+     * writes that the successor has already applied.
      */
     String supersede(PlannedFault planned) throws InterruptedException {
         Copier copier = copiers.get(planned.selector());
@@ -77,7 +78,7 @@ final class MemberFaults {
         Runnable thaw = copier.freeze();
         CompletableFuture<Copier.Exit> supersededExit;
         try {
-            copiers.discardSpool(planned.selector()); // the frozen process has locked its own
+            copiers.discardSpool(planned.selector()); // the frozen process still locks the old spool
             supersededExit = copier.supersede();
             waiter.await(
                     () -> copier.state().phase() != SyncProgress.Phase.CONNECTING,
@@ -105,8 +106,10 @@ final class MemberFaults {
     }
 
     /**
-     * Chooses slots to move to a neighbouring shard. That hands them to another member, because shards are assigned round-robin. The writer
-     * keeps writing to some of them.
+     * Chooses slots to move to the next shard, which another member copies, because shards are assigned round-robin. The move covers the
+     * slots around one busy slot (a slot that the workload writes to), and about a third of the same shard's other busy slots.
+     *
+     * @param selector a random number
      */
     static CopyFaultInjector.Move chooseMove(CopySide source, int selector) {
         List<Integer> busySlots = CopyWorkload.clusterListKeys().stream()
@@ -125,6 +128,7 @@ final class MemberFaults {
                         && (Math.abs(slot - centreSlot) <= SLOT_RADIUS || otherBusySlots.contains(slot)))
                 .boxed()
                 .toList();
+        // Step forward by one shard's share of the slots until another primary owns the slot.
         int neighbourSlot = centreSlot;
         do {
             neighbourSlot = (neighbourSlot + ownerPorts.length / source.shards()) % ownerPorts.length;

@@ -34,7 +34,10 @@ record SourceWithoutPsync(Changes changes, boolean commandsRenamed, boolean allo
                         + (changes == Changes.NONE ? " -psubscribe" : ""));
     }
 
-    /** Redis 6.2 cannot refuse one subcommand, so this refuses all, and allows some again. */
+    /**
+     * The ACL rules for CLIENT. Redis 6.2 cannot deny a single subcommand, so the rules deny CLIENT and then allow the permitted
+     * subcommands.
+     */
     private String clientAclRules() {
         if (changes == Changes.TRACKING && allowsPause) {
             return "";

@@ -66,7 +66,7 @@ interface CacheAdapter {
     @Nullable
     String get(int row) throws Exception;
 
-    /** The rows are all of one {@link CacheKind}. */
+    /** Reads several rows, which must all belong to the same cache variant ({@link CacheKind}). */
     Map<Integer, String> getAll(List<Integer> rows) throws Exception;
 
     /** Runs just before a commit. */

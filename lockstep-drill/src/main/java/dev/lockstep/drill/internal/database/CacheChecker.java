@@ -28,8 +28,12 @@ import org.jspecify.annotations.Nullable;
 final class CacheChecker {
     private final CacheHistory history;
     private final Promise promise;
+    /** Decides which stale reads from a database replica are tolerated. */
     private final ReplicaReadExemption exemption;
-    /** Sorted by start time, latest first. */
+    /**
+     * Sorted by start time, latest first. Empty unless the guarantee starts at the invalidation ({@code SINCE_NOTIFIED}), since no other
+     * guarantee tolerates gaps.
+     */
     private final List<InvalidationGap> gaps;
 
     /** For each row, the time from which each version must be visible. */
@@ -72,12 +76,15 @@ final class CacheChecker {
         return last == null ? null : last.getValue();
     }
 
-    /** The time up to which a read that begins at the given time must see all commits. Overlapping gaps count as one. */
+    /**
+     * Returns the time as of which a read must be up to date. That is normally the read's start. For a read that starts in an invalidation
+     * gap, it is the start of the gap. Overlapping gaps count as one.
+     */
     private long visibilityCutoffNanos(long invokedNanos) {
         long cutoffNanos = invokedNanos;
         for (InvalidationGap gap : gaps) {
-            // After the resend, a process may keep a value, or the generation token of a cleared cache, for at most
-            // one near-cache lease.
+            // Extend the gap by one near-cache lease: a process may use locally cached state for that long after the
+            // resend.
             if (gap.fromNanos() <= cutoffNanos && cutoffNanos - CacheKind.NEAR_CACHE_LEASE.toNanos() <= gap.toNanos()) {
                 cutoffNanos = gap.fromNanos();
             }
@@ -101,7 +108,10 @@ final class CacheChecker {
         return finding(Disagreement.OLD_READ, history.reads().size(), violations);
     }
 
-    /** A read that got no version at all is not old: {@link #findUncommittedReads} reports it. */
+    /**
+     * Whether the read returned a version older than required, and is not exempt. A read without any version is left to
+     * {@link #findUncommittedReads}.
+     */
     private boolean isStale(Read read, RowVersion required) {
         return !read.version().equals(RowVersion.NONE)
                 && read.version().number() < required.number()
@@ -131,8 +141,10 @@ final class CacheChecker {
     private Finding findRowsLeftStale() {
         List<Occurrence> violations = new ArrayList<>();
         history.finalStates().forEach((row, finalState) -> {
+            // NEVER is later than any time, so this is the newest commit that must ever be visible.
             Commit last = requiredCommit(row, CacheHistory.NEVER);
-            // The database knows what was committed, but not which notifications the cache got.
+            // Normally the final reads must match the database. With SINCE_NOTIFIED they need only see the last commit
+            // whose writer invalidated the cache, and nothing is required if there was no such commit.
             RowVersion required =
                     promise != Promise.SINCE_NOTIFIED || last == null ? finalState.stored() : last.version();
             boolean hasRequiredVersion = promise != Promise.SINCE_NOTIFIED || last != null;
@@ -150,16 +162,17 @@ final class CacheChecker {
     }
 
     private Finding findUncommittedReads() {
-        Map<Integer, Map<RowVersion, Long>> committed = new HashMap<>();
+        Map<Integer, Map<RowVersion, Long>> commitStartNanosByRow = new HashMap<>();
         history.commits()
-                .forEach(commit -> committed
+                .forEach(commit -> commitStartNanosByRow
                         .computeIfAbsent(commit.row(), row -> new HashMap<>())
                         .put(commit.version(), commit.invokedNanos()));
         List<Occurrence> violations = new ArrayList<>();
         List<Read> reads = new ArrayList<>(history.reads());
         history.finalStates().values().forEach(finalState -> reads.addAll(finalState.reads()));
         for (Read read : reads) {
-            Long commitStartNanos = committed.getOrDefault(read.row(), Map.of()).get(read.version());
+            Long commitStartNanos =
+                    commitStartNanosByRow.getOrDefault(read.row(), Map.of()).get(read.version());
             if (!read.version().equals(RowVersion.FIRST)
                     && (commitStartNanos == null || commitStartNanos > read.returnedNanos())) {
                 violations.add(new Occurrence(

@@ -59,7 +59,10 @@ final class CacheJudge {
             int olderPod,
             int stuckWriters) {
 
-        /** Whether a call may fail then, as it would without a cache. */
+        /**
+         * Whether the time falls into a database fault, its recovery period, or a pod's disconnection from the database. Calls may fail
+         * then even without a cache.
+         */
         boolean isOutage(long atNanos) {
             return outages.stream().anyMatch(outage -> outage.fromNanos() <= atNanos && atNanos <= outage.dueNanos())
                     || podFaults.stream()
@@ -77,6 +80,9 @@ final class CacheJudge {
 
     static CacheResult judge(CacheUnderTest cache, CacheHistory history, Conditions conditions) {
         ReplicaReadExemption exemption = new ReplicaReadExemption(conditions.olderPod(), conditions.podFaults());
+        // Check three times: as promised; without the exemption for some reads from a database replica; and against
+        // the strictest guarantee. Only the first check decides the verdict. The differences give the numbers of
+        // exempted and of allowed stale reads.
         List<Finding> findings = CacheChecker.check(history, cache.promise(), exemption);
         List<Finding> withoutExemptions = CacheChecker.check(history, cache.promise(), ReplicaReadExemption.NONE);
         List<Finding> strict = CacheChecker.check(history, Promise.SINCE_COMMIT, ReplicaReadExemption.NONE);
@@ -103,10 +109,12 @@ final class CacheJudge {
             CacheHistory history, Conditions conditions, long allowedStaleReads, long exemptedReads) {
         Map<String, Long> failures = new TreeMap<>();
         history.failures().forEach(failure -> failures.merge(failure.reason(), 1L, Long::sum));
+        // writer() is the ID of the transaction that wrote the version.
         long transactions = history.commits().stream()
                 .map(commit -> commit.version().writer())
                 .distinct()
                 .count();
+        // Samples are running totals, so take the last sample.
         CacheAdapter.Counts counts =
                 history.samples().stream().map(Sample::counts).reduce(CacheAdapter.Counts.NONE, (before, last) -> last);
         return new CacheResult.Figures(
@@ -126,6 +134,7 @@ final class CacheJudge {
                         .sum());
     }
 
+    /** The hit ratio from 0 to 1; -1 if there were too few reads. */
     private static double hitRatio(List<Sample> samples, Conditions conditions, boolean onlyAfterFaults) {
         long reads = 0;
         long hits = 0;
@@ -140,6 +149,7 @@ final class CacheJudge {
         return reads < MIN_READS_FOR_HIT_RATIO ? -1 : Math.min(1, (double) hits / reads);
     }
 
+    /** The latency that the cache added to transactions: the median and p99 after the faults (-1 without data), and the overall maximum. */
     private static CacheResult.Part summarizeOverhead(List<CommitOverhead> overheads, Conditions conditions) {
         long[] afterFaultsNanos = overheads.stream()
                 .filter(overhead -> conditions.isAfterFaults(overhead.fromNanos()))
@@ -213,6 +223,7 @@ final class CacheJudge {
                 inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);
     }
 
+    /** Counts the writes that failed after the outage's recovery deadline and before the next outage. */
     private static long countLateWriteFailures(DatabaseOutage outage, CacheHistory history, Conditions conditions) {
         long nextOutageNanos = conditions.outages().stream()
                 .mapToLong(DatabaseOutage::fromNanos)

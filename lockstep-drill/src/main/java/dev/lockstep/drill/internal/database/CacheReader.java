@@ -38,10 +38,13 @@ final class CacheReader {
                     ? Collections.singletonMap(rows.get(0), cache.get(rows.get(0)))
                     : cache.getAll(rows);
         } catch (Exception e) {
+            // The flag marks the failed call as a read.
             counters.recordFailure(new Failure(nanoClock.getAsLong(), CacheRun.describeFailure(e), true));
             return false;
         }
         long returnedNanos = nanoClock.getAsLong();
+        // If a value came from a database replica, record whether the cache noticed that and counted it. This applies
+        // only to the rows with such a value.
         ReplicaLoad replicaLoad = !valuesFromReplica.isEmpty() && claimReplicaCount(countedBefore)
                 ? ReplicaLoad.COUNTED
                 : ReplicaLoad.UNCOUNTED;
@@ -68,6 +71,8 @@ final class CacheReader {
      */
     private boolean claimReplicaCount(long countBefore) {
         long count = cache.replicaLoadCount();
+        // Readers share the cache's counter. Atomically claim one of its increments, which fails if other calls have
+        // claimed them all.
         return count > countBefore
                 && counters.claimedReplicaLoads().getAndUpdate(claimed -> claimed < count ? claimed + 1 : claimed)
                         < count;

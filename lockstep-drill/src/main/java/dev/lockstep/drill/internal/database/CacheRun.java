@@ -122,7 +122,7 @@ final class CacheRun {
             ItemTable table,
             CacheProgram.Setup setup,
             ClientResources resources,
-            @Nullable OlderRelease older,
+            @Nullable OlderRelease olderRelease,
             LongSupplier nanoClock)
             throws Exception {
         this.definition = definition;
@@ -141,7 +141,8 @@ final class CacheRun {
                         DataSources.unpooled(setup.database()),
                         setup.log(),
                         loader,
-                        older));
+                        olderRelease));
+        // The baseline without a cache has no readers.
         for (int i = 0; i < DatabaseWorkload.READERS && !definition.name().equals(CacheUnderTest.NONE.name()); i++) {
             CacheReader reader = new CacheReader(cache, pod, counters, nanoClock);
             DatabaseWorkload workload = workload(setup, 1 + i);
@@ -154,9 +155,10 @@ final class CacheRun {
                     },
                     DatabaseWorkload.READS_PER_SECOND);
         }
-        // An older release may not drop its connections to a former database primary, and neither do writers that
-        // never call the cache.
-        boolean evictOnFailure = definition.isControl() || older != null || definition.isFollowed();
+        // The current Lockstep release evicts pooled connections to a former database primary. The writer must do so
+        // itself with a conventional cache (a control), with an older release, and with a cache that follows the
+        // replication log, which writers never call.
+        boolean evictOnFailure = definition.isControl() || olderRelease != null || definition.isFollowed();
         for (int i = 0; i < DatabaseWorkload.WRITERS; i++) {
             CacheWriter writer = new CacheWriter(
                     cache, pool, evictOnFailure, table, workload(setup, 50 + i), counters, nanoClock, () -> stopped);
@@ -172,20 +174,23 @@ final class CacheRun {
         warmUp(table, setup.database());
     }
 
+    /**
+     * Creates a seeded workload. {@code thread} only makes the seed unique: 0 for the loader, from 1 for readers, and from 50 for writers.
+     */
     private static DatabaseWorkload workload(CacheProgram.Setup setup, int thread) {
         return new DatabaseWorkload(setup.seed(), 100 * setup.pod() + thread);
     }
 
     private void warmUp(ItemTable table, String database) throws Exception {
-        CacheAdapter.ChangedRows spare = new CacheAdapter.ChangedRows(List.of(ItemTable.WARM_UP_ROW), false);
+        CacheAdapter.ChangedRows warmUpChange = new CacheAdapter.ChangedRows(List.of(ItemTable.WARM_UP_ROW), false);
         try (Connection connection = DriverManager.getConnection(database)) {
             connection.setAutoCommit(false);
             for (int i = 0; i < WARM_UP_TRANSACTIONS; i++) {
                 cache.get(ItemTable.WARM_UP_ROW);
-                table.update(connection, spare.rows(), 0);
-                cache.beforeCommit(connection, spare);
+                table.update(connection, warmUpChange.rows(), 0);
+                cache.beforeCommit(connection, warmUpChange);
                 connection.commit();
-                cache.afterCommit(spare);
+                cache.afterCommit(warmUpChange);
             }
         }
         for (CacheKind kind : CacheKind.values()) {
@@ -194,8 +199,8 @@ final class CacheRun {
     }
 
     private void addWorker(Call call, int perSecond) {
-        double phaseOffset =
-                (threads.size() * DatabaseWorkload.PODS + pod) * 0.618 % 1; // uneven, so that some transactions overlap
+        // golden-ratio spacing, so that some transactions overlap
+        double phaseOffset = (threads.size() * DatabaseWorkload.PODS + pod) * 0.618 % 1;
         Semaphore wakeUp = new Semaphore(0);
         wakeUpSignals.add(wakeUp);
         String name = "drill-" + definition.prefix() + "-pod" + pod + "-" + threads.size();
@@ -224,8 +229,8 @@ final class CacheRun {
     }
 
     /**
-     * Adds probes for the periods in which a failover may have lost invalidations, if the cache's guarantee allows those. Call this before
-     * any fault.
+     * Adds a probe per shard that measures the periods in which a Redis failover may have lost invalidations. Only an eventually consistent
+     * cache ({@code SINCE_NOTIFIED}) may be stale in those periods, so other caches get no probes. Call this before any fault.
      *
      * @param tags a hash tag for each shard
      */
@@ -233,7 +238,7 @@ final class CacheRun {
         for (String tag : definition.promise() == Promise.SINCE_NOTIFIED ? tags : List.<String>of()) {
             InvalidationGapProbe probe =
                     new InvalidationGapProbe(cache.redis(), "{" + tag + "}" + definition.prefix() + pod, nanoClock);
-            for (int i = 0; i < 2; i++) { // the first learns the replication ID, and the second writes
+            for (int i = 0; i < 2; i++) { // the first heartbeat only fetches the replication ID
                 new Waiter(nanoClock).await(probe::sendHeartbeat, CALL_TIMEOUT, "a reply from Redis");
             }
             probes.add(probe);
@@ -250,7 +255,10 @@ final class CacheRun {
         threads.forEach(Thread::start);
     }
 
-    /** Makes all threads call at once, so that they refill their pools and their pace does not decide when they recover. */
+    /**
+     * Lets every thread make a few calls immediately. This refills the connection pools, and keeps the rate limit out of the measured
+     * recovery time.
+     */
     void wakeWorkers() {
         wakeUpSignals.forEach(wakeUp -> wakeUp.release(RecoveryChecker.REQUIRED_TRANSACTIONS + 1));
     }
@@ -295,6 +303,7 @@ final class CacheRun {
 
     /** Reads each row once more, and returns all records. Call this when all pods have drained. */
     PodHistory collectHistory() throws InterruptedException {
+        // Wait out the time for which the cache may still return stale values.
         TimeUnit.NANOSECONDS.sleep(
                 (definition.isFollowed() ? LogFollowingAdapter.STALENESS_BOUND : CacheKind.NEAR_CACHE_LEASE).toNanos());
         List<Failure> failures = List.copyOf(counters.failures());

@@ -30,6 +30,10 @@ record CacheUnderTest(
         /** From when the staleness bound has passed since the commit. */
         AFTER_BOUND;
 
+        /**
+         * The time from which reads must see the commit; {@code NEVER} if the commit's outcome is unknown, or a required notification was
+         * not sent.
+         */
         long visibleFromNanos(CacheHistory.Commit commit) {
             if (this == AFTER_BOUND && commit.endedNanos() != CacheHistory.NEVER) {
                 return commit.endedNanos() + LogFollowingAdapter.STALENESS_BOUND.toNanos();
@@ -43,8 +47,11 @@ record CacheUnderTest(
         }
     }
 
+    /** Lockstep's strong consistency level: a read sees every commit that returned before the read began. */
     static final String NEVER_OLDER = "never older";
+    /** Lockstep's eventual consistency level: a read sees a commit once the writer has invalidated the cache. */
     static final String SOON_EQUAL = "soon equal";
+
     static final String EVICT = "evict after commit";
     static final String DELETE_TWICE = "delayed double delete";
 
@@ -62,12 +69,14 @@ record CacheUnderTest(
 
     /** The caches that a drill with this setup runs, Lockstep's first. */
     static List<CacheUnderTest> of(DatabaseSetup setup) {
+        // In follow mode, FOLLOWED replaces Lockstep's two writer-invalidated caches. The conventional caches run only
+        // if requested.
         Stream<CacheUnderTest> selected =
                 all().stream().filter(cache -> cache.isControl() ? setup.controls() : !setup.follow());
         return (setup.follow() ? Stream.concat(Stream.of(FOLLOWED), selected) : selected).toList();
     }
 
-    /** Both of Lockstep's consistency levels, and both controls. */
+    /** Lockstep's two consistency levels, and the two conventional cache-aside strategies that run for comparison. */
     static List<CacheUnderTest> all() {
         return List.of(
                 new CacheUnderTest(

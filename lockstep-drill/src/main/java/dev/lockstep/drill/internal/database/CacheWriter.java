@@ -28,8 +28,8 @@ final class CacheWriter {
     private final CacheAdapter cache;
     private final HikariDataSource pool;
     /**
-     * Whether this writer evicts a connection from the pool after a failure. Lockstep must do that itself. The other writers would
-     * otherwise never leave a demoted database primary, and any cache would look good in comparison.
+     * Whether this writer evicts a connection from the pool after a failure. False where Lockstep is expected to do the eviction. Other
+     * writers need it, or they would stay connected to a demoted database primary and make the comparison unfair.
      */
     private final boolean evictOnFailure;
 
@@ -79,7 +79,9 @@ final class CacheWriter {
         completedCount.incrementAndGet();
     }
 
-    /** Returns whether the transaction went as planned. */
+    /**
+     * Returns true if the transaction reached its planned outcome, which may be a simulated crash, and false after an unexpected failure.
+     */
     private boolean attempt(Transaction plan) {
         try (Connection connection = pool.getConnection()) {
             try {
@@ -102,29 +104,33 @@ final class CacheWriter {
 
     /** Returns whether the transaction was committed. */
     private boolean transact(Connection connection, Transaction plan) throws Exception {
+        // Each pod (application process) starts at its own number and steps by the pod count, so IDs are unique.
         long transactionId = counters.lastTransactionId().addAndGet(DatabaseWorkload.PODS);
         Map<Integer, RowVersion> newVersions =
                 table.update(connection, plan.changed().rows(), transactionId);
         TimeUnit.MILLISECONDS.sleep(plan.workMillis());
         long startNanos = nanoClock.getAsLong();
         cache.beforeCommit(connection, plan.changed());
-        long beforeCommitNanos = nanoClock.getAsLong() - startNanos;
+        long beforeCommitDurationNanos = nanoClock.getAsLong() - startNanos;
         TimeUnit.MILLISECONDS.sleep(plan.commitDelayMillis());
         if (plan.outcome() == Outcome.CONNECTION_LOST) {
             abortConnection(connection);
             return false;
         }
         long invokedNanos = nanoClock.getAsLong();
+        // Update the record after each step, in case the next step hangs or fails. NEVER marks a step that has not
+        // completed.
         commits.put(transactionId, commitRecords(newVersions, invokedNanos, CacheHistory.NEVER, CacheHistory.NEVER));
         connection.commit();
         long endedNanos = nanoClock.getAsLong();
         commits.put(transactionId, commitRecords(newVersions, invokedNanos, endedNanos, CacheHistory.NEVER));
+        // The remaining outcome simulates a writer that dies before it invalidates the cache.
         if (plan.outcome() == Outcome.COMPLETED) {
             connection.close();
             cache.afterCommit(plan.changed());
             long notifiedNanos = nanoClock.getAsLong();
             commits.put(transactionId, commitRecords(newVersions, invokedNanos, endedNanos, notifiedNanos));
-            overheads.add(new CommitOverhead(startNanos, beforeCommitNanos + notifiedNanos - endedNanos));
+            overheads.add(new CommitOverhead(startNanos, beforeCommitDurationNanos + notifiedNanos - endedNanos));
         }
         return true;
     }

@@ -122,6 +122,7 @@ public final class DatabaseExecution implements AutoCloseable {
         FaultLoop faultLoop = servers.newFaultLoop(schedule, keySlots, pods::successfulCalls);
         long faultsEndNanos;
         long endNanos;
+        // The deleter simulates evictions. Its thread number, -1, only gives it a separate random sequence.
         try (KeyDeleter deleter = new KeyDeleter(
                 redisUri,
                 cachesUnderTest.stream().map(CacheUnderTest::prefix).toList(),
@@ -146,7 +147,10 @@ public final class DatabaseExecution implements AutoCloseable {
         return judge(faultLoop, databaseVersion, faultsEndNanos, endNanos);
     }
 
-    /** Returns when all faults are over, and the writers have recovered or count as stuck. */
+    /**
+     * Injects the scheduled, overlapping faults, and then the isolated database faults one at a time. Returns when all faults are over, and
+     * the writers have recovered or count as stuck.
+     */
     private void injectAllFaults(FaultLoop faultLoop) throws InterruptedException {
         runUntil(
                 faultLoop,
@@ -161,8 +165,11 @@ public final class DatabaseExecution implements AutoCloseable {
     }
 
     /**
-     * Returns whether all writers of Lockstep's caches have recovered. The next fault waits for that, since it might free a writer that is
-     * stuck.
+     * Waits for the writers of Lockstep's caches, and returns whether all have recovered. The next fault must wait, since it might free a
+     * stuck writer and so hide a bug.
+     *
+     * <p>The timeout is measured in the baseline's progress: a writer is stuck if it has not recovered once the baseline writers have
+     * completed a fixed number of transactions. If the baseline stalls too, the drill is inconclusive.
      */
     private boolean awaitWriters(FaultLoop faultLoop) throws InterruptedException {
         if (faultLoop.failureReason() != null || databaseInjector.failureReason() != null) {
@@ -237,7 +244,10 @@ public final class DatabaseExecution implements AutoCloseable {
         return slots;
     }
 
-    /** For each shard, a hash tag whose slot is too far from all keys to be moved with them. */
+    /**
+     * Finds a hash tag in each shard for the heartbeat key that detects lost invalidations. Its slot must never move, so it lies outside
+     * the ranges around the caches' keys that slot moves cover.
+     */
     private List<String> probeHashTags(Set<Integer> keySlots) {
         return IntStream.range(0, servers.observed().shardCount())
                 .mapToObj(servers.placement()::ownedBy)

@@ -16,10 +16,11 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Injects the database faults of a drill: one that overlaps every second Redis fault, and two isolated ones when all others are over.
+ * Injects the database faults of a drill (a fault-injection test). First come the <em>overlapping</em> faults, one during every second
+ * Redis fault. When all other faults are over, two <em>isolated</em> faults follow.
  *
- * <p>The kinds take turns, so each drill has all of them. Each fault runs on its own thread, because the drill's thread must keep handling
- * Redis.
+ * <p>The kinds of faults are used round-robin. Each fault runs on its own thread, because the drill's thread must keep handling the Redis
+ * faults.
  */
 final class DatabaseFaultInjector implements AutoCloseable {
     private static final int ISOLATED_FAULTS = 2;
@@ -32,7 +33,7 @@ final class DatabaseFaultInjector implements AutoCloseable {
     private final LongSupplier nanoClock;
     private final DrillListener listener;
     private final List<InjectedFault> injectedFaults = new ArrayList<>();
-    private @Nullable CompletableFuture<InjectedFault> running;
+    private @Nullable CompletableFuture<InjectedFault> runningFault;
     private @Nullable String failureReason;
     private int isolatedFaultsLeft;
     private long cooldownEndNanos;
@@ -49,13 +50,16 @@ final class DatabaseFaultInjector implements AutoCloseable {
     /** Injects the overlapping faults that are due, and records when a fault is over. Call this many times a second. */
     void tick(List<FaultWindow> redisFaults, boolean redisIsDone) {
         long nowNanos = nanoClock.getAsLong();
-        if (running != null) {
+        if (runningFault != null) {
             cooldownEndNanos = nowNanos + COOLDOWN_NANOS;
-            if (running.isDone()) {
+            if (runningFault.isDone()) {
+                // This only records the finished fault; the injector stays usable.
                 close();
             }
         } else if (failureReason == null && nowNanos >= cooldownEndNanos) {
             Overlap next = pendingOverlaps.peek();
+            // The next fault is due once its delay has passed since its Redis fault began, or when all Redis faults
+            // are over.
             if (next != null
                     && (redisIsDone
                             || (next.redisFaultIndex() < redisFaults.size()
@@ -72,7 +76,7 @@ final class DatabaseFaultInjector implements AutoCloseable {
 
     /** Whether no fault is running, and only isolated ones are left. */
     boolean isIdle() {
-        return failureReason != null || (running == null && pendingOverlaps.isEmpty());
+        return failureReason != null || (runningFault == null && pendingOverlaps.isEmpty());
     }
 
     boolean hasIsolatedFaultsLeft() {
@@ -92,8 +96,10 @@ final class DatabaseFaultInjector implements AutoCloseable {
         DatabaseFault kind = kinds.get(injectedFaults.size() % kinds.size());
         DatabaseFaultTable.Row row = DatabaseFaultTable.of(kind);
         listener.onFault(nowNanos, row.description());
-        running = CompletableFuture.supplyAsync(
+        runningFault = CompletableFuture.supplyAsync(
                 () -> {
+                    // A database fault targets no single pod (application process). inject() returns the healing
+                    // action, which runs at once.
                     row.action().inject(context, ReplicaReadExemption.NO_POD).run();
                     return new InjectedFault(kind, nowNanos, nanoClock.getAsLong());
                 },
@@ -114,13 +120,13 @@ final class DatabaseFaultInjector implements AutoCloseable {
     /** Waits for the running fault, which could otherwise start a server after the drill has ended. */
     @Override
     public void close() {
-        if (running != null) {
+        if (runningFault != null) {
             try {
-                injectedFaults.add(running.join());
+                injectedFaults.add(runningFault.join());
             } catch (CompletionException e) {
                 failureReason = "A fault of the database failed: " + e.getCause();
             }
-            running = null;
+            runningFault = null;
         }
     }
 }

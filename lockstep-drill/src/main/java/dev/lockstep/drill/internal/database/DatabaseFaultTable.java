@@ -19,7 +19,7 @@ public final class DatabaseFaultTable {
         DATABASE,
         /** One pod, for some seconds. */
         POD,
-        /** Nothing: the drill never begins this fault, which follows from another one. */
+        /** No target: the fault is a side effect of another fault, and is never injected by itself. */
         NONE
     }
 
@@ -89,7 +89,11 @@ public final class DatabaseFaultTable {
         };
     }
 
-    /** @param fault returns when the database accepts the writes of every pod again, so nothing is left to heal */
+    /**
+     * Defines a fault of the database. Afterwards the pods' threads are woken, so that they retry at once.
+     *
+     * @param fault blocks until the database accepts the writes of every pod again, so nothing is left to heal
+     */
     private static Row databaseRow(String description, Consumer<Context> fault) {
         return new Row(description, Target.DATABASE, (context, pod) -> {
             fault.accept(context);

@@ -35,8 +35,9 @@ record DatabasePlan(
     private static final Duration FIRST_CUT_DURATION = Duration.ofSeconds(2);
 
     /**
-     * How long before one pod is cut off from Redis the other pod stops writing and reads more often. After a slow invalidation a pod polls
-     * the gate every 20 ms for 3 s, and that must be over when the gate closes.
+     * How long the read burst starts before a pod is cut off from Redis. In the burst, the other pod stops writing and reads more often, to
+     * expose stale reads. The lead is needed because a pod polls the gate every 20 ms for 3 s after a slow invalidation, and that polling
+     * must have ended when the gate closes.
      */
     static final long READ_BURST_LEAD_NANOS = 2_300_000_000L;
 
@@ -69,8 +70,12 @@ record DatabasePlan(
         return order;
     }
 
-    /** One during every second fault of Redis. Odd seeds take the other half, since the first fault of Redis is always of one kind. */
+    /**
+     * Plans a database fault during every second Redis fault. Even seeds use the even indexes and odd seeds the odd ones, because the first
+     * Redis fault is always of the same kind.
+     */
     private static List<Overlap> planOverlaps(int redisFaultCount, long seed) {
+        // The workload serves only as a random generator; -2 selects a sequence that no thread uses.
         DatabaseWorkload workload = new DatabaseWorkload(seed, -2);
         List<Overlap> planned = new ArrayList<>();
         for (int i = 0; i < redisFaultCount; i += 2) {
@@ -85,7 +90,10 @@ record DatabasePlan(
         return settings.database().faults().contains(DatabaseFault.CUT_POD_REDIS) ? REDIS_FAULT_DELAY : Duration.ZERO;
     }
 
-    /** The kinds take turns, and so do the pods. Even the shortest drill has each kind. */
+    /**
+     * Plans the pod faults, round-robin over the kinds and over the pods. The cut from Redis comes first if it is enabled, and the seed
+     * orders the next two kinds. Even the shortest drill has each kind.
+     */
     private static List<PodStep> planPodSteps(DatabaseDrillSettings settings) {
         Set<DatabaseFault> enabled = settings.database().faults();
         List<DatabaseFault> kinds = new ArrayList<>(List.of(DatabaseFault.STOP_POD, DatabaseFault.CUT_POD_DATABASE));
@@ -95,9 +103,10 @@ record DatabasePlan(
         faultsTargeting(Target.POD, enabled).stream()
                 .filter(kind -> !kinds.contains(kind) && kind != DatabaseFault.KILL_FOLLOWER)
                 .forEach(kinds::add);
+        // Again only a random generator, with its own sequence.
         DatabaseWorkload workload = new DatabaseWorkload(settings.seed(), -3);
         List<PodStep> steps = new ArrayList<>();
-        // before another fault can cost that pod its role as log follower
+        // Kill the pod that reads the replication log first, before another fault can take that role from it.
         if (enabled.contains(DatabaseFault.KILL_FOLLOWER)) {
             steps.add(new PodStep(
                     DatabaseFault.KILL_FOLLOWER,
@@ -109,6 +118,7 @@ record DatabasePlan(
         long atNanos =
                 redisFaultDelay(settings).isZero() ? workload.nextPodFaultGap().toNanos() : READ_BURST_LEAD_NANOS;
         for (int i = 0; !kinds.isEmpty() && (i < kinds.size() || atNanos < endNanos); i++) {
+            // Only the initial cut from Redis starts at READ_BURST_LEAD_NANOS, and it has a fixed duration.
             long durationNanos =
                     (atNanos == READ_BURST_LEAD_NANOS ? FIRST_CUT_DURATION : workload.nextPodFaultDuration()).toNanos();
             if (kinds.get(i % kinds.size()) == DatabaseFault.CUT_FOLLOWERS) {

@@ -17,9 +17,9 @@ final class DatabaseWorkload {
     static final int CONNECTIONS = 5;
     static final int READS_PER_SECOND = 25;
     /**
-     * While one pod is cut off from Redis, the other pod reads this many times as often, and does not write. If a writer wrongly commits
-     * right after closing the gate, the other pod gets stale values only until it reads the gate again, and any write of its own would read
-     * the gate at once.
+     * While one pod is cut off from Redis, the other pod reads this many times as often, and does not write. The aim is to catch a writer
+     * that commits too soon after closing the gate. The resulting stale values are visible only until the other pod next reads the gate, so
+     * that pod must read often, and must avoid writes, which read the gate at once.
      */
     static final int READ_BURST_FACTOR = 4;
 
@@ -29,12 +29,12 @@ final class DatabaseWorkload {
     /** How long the caches are used after the last fault. Their speed is measured in this period, when the JVM is warm. */
     static final Duration STEADY_STATE_DURATION = Duration.ofSeconds(4);
 
-    /** One load in this many outlasts the second for which a process relies on its last read of the gate. */
+    /** One load in this many takes over a second, which is longer than a process trusts its last read of the gate. */
     private static final int LOADS_PER_SLOW_LOAD = 400;
 
     private static final int HOT_ROWS = 8;
     private static final int BULK_READ_ROWS = 10;
-    /** More keys than a cache locks one by one. */
+    /** Exceeds the number of keys up to which a cache locks each key individually. */
     private static final int LARGE_TRANSACTION_ROWS = 34;
 
     /** How a transaction ends. */
@@ -108,12 +108,14 @@ final class DatabaseWorkload {
     }
 
     Transaction nextTransaction() {
+        // Of 50 transactions, 1 is large, 10 change two or three rows, and the rest change one row.
         int sizeRoll = random.nextInt(50);
         List<Integer> rows =
                 nextRows(sizeRoll == 0 ? LARGE_TRANSACTION_ROWS : sizeRoll <= 10 ? 2 + random.nextInt(2) : 1);
         boolean clearAll = random.nextInt(50) == 0;
         long workMillis = random.nextInt(20) == 0 ? 50 + random.nextInt(100) : random.nextInt(9);
         long commitDelayMillis = random.nextInt(5) == 0 ? random.nextInt(9) : 0;
+        // Each of the two simulated crashes has a chance of 1 in 25.
         int outcomeRoll = random.nextInt(25);
         Outcome outcome =
                 outcomeRoll == 0 ? Outcome.CONNECTION_LOST : outcomeRoll == 1 ? Outcome.WRITER_DIED : Outcome.COMPLETED;

@@ -34,12 +34,15 @@ import org.jspecify.annotations.Nullable;
 final class DrillDatabase implements AutoCloseable {
     private static final Set<Path> REGISTERED_DRIVER_JARS = new HashSet<>();
 
-    /** Longer than the replica's lag, and than a process relies on the cache state that it last read from the database. */
+    /**
+     * How long a route keeps pointing at the former primary. This exceeds both the replica's lag and the time for which a process trusts
+     * the cache state that it last read from the database.
+     */
     private static final Duration STALE_ADDRESS_DURATION = Duration.ofSeconds(3);
 
     /**
-     * Shorter than the staleness bound of a log-following cache, whose values would otherwise expire, and hide an invalidation that came
-     * too early.
+     * How long commits are held: already in the replication log, but not yet visible. This tests whether a cache that follows the log
+     * invalidates too early. It is shorter than that cache's staleness bound, because expiring values would hide the bug.
      */
     private static final Duration COMMIT_HOLD_DURATION = Duration.ofSeconds(1);
 
@@ -77,6 +80,7 @@ final class DrillDatabase implements AutoCloseable {
         DrillDatabase database = new DrillDatabase(setup, caches);
         try {
             database.createTables();
+            // Pods are numbered from 1, and FOLLOWER_POD is the highest number.
             for (int pod = 0; pod < Pods.FOLLOWER_POD; pod++) {
                 database.routes.add(database.pair.route());
                 database.logRoutes.add(database.pair.route());
@@ -204,7 +208,10 @@ final class DrillDatabase implements AutoCloseable {
         }
     }
 
-    /** The pods take turns. The drill spares a release that cannot recognize a replica, since it would cache old values for both pods. */
+    /**
+     * Chooses the pod whose route stays on the former primary, round-robin. Skips a pod whose older Lockstep release cannot detect loads
+     * from a replica, since it would cache stale values for both pods.
+     */
     private int chooseStalePod(long seed) {
         return olderRelease != null && !olderRelease.detectsReplicaLoads()
                 ? Pods.OLDER_RELEASE_POD + 1
@@ -214,6 +221,7 @@ final class DrillDatabase implements AutoCloseable {
     private void switchOverWithStaleRoute(int pod, LongSupplier nanoClock) {
         long startNanos = nanoClock.getAsLong();
         List<DatabaseRoute> stale = List.of(route(pod), logRoutes.get(pod - 1));
+        // stay() pins a route to its current server, and follow() points it at the primary again.
         stale.forEach(DatabaseRoute::stay);
         try {
             pair.switchOver();

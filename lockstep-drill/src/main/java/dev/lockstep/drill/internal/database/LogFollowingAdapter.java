@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class LogFollowingAdapter extends ReadThroughAdapter {
 
-    /** Short, so that a drill's time without a follower exceeds it many times over. */
+    /** How long after a commit a read may still return the previous value. Kept short, so that the drill's follower outages outlast it. */
     static final Duration STALENESS_BOUND = Duration.ofSeconds(2);
 
     private LogFollowingAdapter(ProcessSetup setup) throws SQLException {
@@ -26,6 +26,10 @@ final class LogFollowingAdapter extends ReadThroughAdapter {
         return new LogFollowingAdapter(setup);
     }
 
+    /**
+     * The spec of the strongly consistent ({@code NEVER_OLDER}) cache, changed to follow the log for the drill's table, keyed by its id
+     * column.
+     */
     static CacheSpec<String> spec(CacheKind kind) {
         return spec(Agreement.NEVER_OLDER, kind).follow(ItemTable.FOLLOWED_TABLE + "(id)", STALENESS_BOUND);
     }

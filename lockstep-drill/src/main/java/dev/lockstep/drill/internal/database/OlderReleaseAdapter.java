@@ -31,7 +31,8 @@ final class OlderReleaseAdapter implements CacheAdapter {
         this.release = release;
         Object builder = call(release.classFor(Lockstep.class), "builder", setup.redisUri());
         redis = call(call(builder, "clientResources", setup.resources()), "connect");
-        // The cache's own connections bypass the pool. Otherwise 41eb44d's writers stall after a database fault.
+        // Give the cache an unpooled source for its internal connections. Otherwise the writers of the older build
+        // 41eb44d stall after a database fault.
         Object database = call(release.classFor(CachedDatabase.class), "of", redis, setup.pool(), setup.unpooled());
         Object loader = Proxy.newProxyInstance(
                 release,
@@ -42,6 +43,7 @@ final class OlderReleaseAdapter implements CacheAdapter {
         }
     }
 
+    /** Builds the older release's {@code CacheSpec}. The agreement is the cache's consistency level. */
     private Object spec(Agreement agreement, CacheKind kind) throws Exception {
         Object textSpec =
                 call(release.classFor(CacheSpec.class), "of", call(release.classFor(ValueCodec.class), "text"));

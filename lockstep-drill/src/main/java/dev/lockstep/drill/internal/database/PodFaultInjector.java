@@ -12,11 +12,11 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Injects the faults of single pods (child JVMs that use the caches), one at a time, in parallel with the Redis faults.
+ * Injects the faults of single pods (child JVMs that use the caches) in a database drill, one at a time, in parallel with the Redis faults.
  *
- * <p>The first comes before any other fault, and cuts one pod off from Redis. Its writers must then disable the cache through the database,
- * and wait before they commit, because the other pod still gets hits. A read burst in the other pod tests that they do. During a Redis
- * fault, both pods would lose their hits at once.
+ * <p>When one pod is cut off from Redis, its writers cannot invalidate the cache. They must disable the cache through the database and wait
+ * before they commit, because the other pod still gets hits. To test this, the other pod runs a <em>read burst</em>: it reads more often
+ * and does not write. The first such cut precedes the Redis faults, during which neither pod would get hits.
  */
 final class PodFaultInjector implements AutoCloseable {
 
@@ -26,7 +26,7 @@ final class PodFaultInjector implements AutoCloseable {
     private final Context context;
     private final DrillListener listener;
     private final List<PodFault> faults = new ArrayList<>();
-    private @Nullable ActiveFault running;
+    private @Nullable ActiveFault activeFault;
     /** Null unless a read burst is running. */
     private @Nullable Long readBurstStartNanos;
 
@@ -39,14 +39,15 @@ final class PodFaultInjector implements AutoCloseable {
     /** Call this many times a second. */
     void tick() {
         long nowNanos = context.nanoClock().getAsLong();
-        if (running != null) {
-            if (nowNanos >= running.startNanos() + running.step().durationNanos()) {
+        if (activeFault != null) {
+            if (nowNanos >= activeFault.startNanos() + activeFault.step().durationNanos()) {
+                // This only heals the active fault; the injector stays usable.
                 close();
             }
         } else if (!pendingSteps.isEmpty() && prepareAndCheckDue(pendingSteps.element(), nowNanos)) {
             PodStep step = pendingSteps.remove();
             listener.onFault(nowNanos, "pod " + step.pod() + " " + DatabaseFaultTable.description(step.kind()));
-            running = new ActiveFault(
+            activeFault = new ActiveFault(
                     step, nowNanos, DatabaseFaultTable.of(step.kind()).action().inject(context, step.pod()));
         }
     }
@@ -64,7 +65,7 @@ final class PodFaultInjector implements AutoCloseable {
     }
 
     boolean isDone() {
-        return running == null && pendingSteps.isEmpty();
+        return activeFault == null && pendingSteps.isEmpty();
     }
 
     /** The faults that are over. */
@@ -75,8 +76,8 @@ final class PodFaultInjector implements AutoCloseable {
     /** Heals the running fault. */
     @Override
     public void close() {
-        ActiveFault active = running;
-        running = null;
+        ActiveFault active = activeFault;
+        activeFault = null;
         if (active != null) {
             if (readBurstStartNanos != null) {
                 context.pods().setReadBurstExcept(active.step().pod(), false);

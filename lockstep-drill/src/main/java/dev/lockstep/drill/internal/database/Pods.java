@@ -29,12 +29,12 @@ final class Pods implements AutoCloseable {
     static final int OLDER_RELEASE_POD = 1;
 
     /**
-     * An extra pod that only follows the database's replication log, and so can be killed. The records of a pod that reads or writes are
-     * needed at the end.
+     * The number of an extra pod that only reads the database's replication log to invalidate the cache. Only this pod may be killed,
+     * because the other pods hold the recorded reads and writes.
      */
     static final int FOLLOWER_POD = DatabaseWorkload.PODS + 1;
 
-    /** The threads of a pod mostly wait. */
+    /** A small JVM suffices, because the threads of a pod mostly wait. */
     private static final String[] SMALL_JVM_OPTIONS = {"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xms32m"};
 
     /** A pod with fewer hits proves nothing, even if the other has many. */
@@ -127,7 +127,7 @@ final class Pods implements AutoCloseable {
         return pods.get(number - 1);
     }
 
-    /** The numbers of Lockstep's caches. */
+    /** The indexes of Lockstep's caches, without the conventional caches that run for comparison. */
     IntStream lockstepCaches() {
         return IntStream.range(0, caches.size())
                 .filter(cache -> !caches.get(cache).isControl());
@@ -165,31 +165,39 @@ final class Pods implements AutoCloseable {
     List<CallCount> calls() {
         List<CallCount> all = new ArrayList<>();
         for (int cache = 0; cache < caches.size(); cache++) {
+            // The 0 is the number of writes that replicas did not confirm, which does not apply to caches.
             all.add(new CallCount(caches.get(cache).name(), sum(cache, Status::calls), sum(cache, Status::failed), 0));
         }
         return all;
     }
 
-    /** The pods whose writers the drill waits for and measures. */
+    /**
+     * The pods whose writers the drill waits for and measures: all pods for the baseline, and otherwise the pods that run the current
+     * release.
+     */
     private Stream<Pod<CacheProgram, Status>> measuredPods(int cache) {
         return pods.stream().filter(pod -> cache == caches.size() || !runsOlderRelease(pod));
     }
 
-    /** How many transactions each writer of this release has finished. */
+    /** How many transactions each writer in the {@linkplain #measuredPods measured pods} has finished. */
     List<Long> completedTransactions(int cache) {
         return measuredPods(cache)
                 .flatMap(pod -> pod.status().get(cache).finished().stream())
                 .toList();
     }
 
-    /** The transaction times of each writer of this release. Valid only after {@link #finish}, as are the next two methods. */
+    /** The transaction times of each writer in the measured pods. Valid only after {@link #finish}. */
     List<RecoveryChecker.WriterTimeline> writerTimelines(int cache) {
         return measuredPods(cache)
                 .flatMap(pod -> histories.get(pod.number() - 1).get(cache).writerTimelines().stream())
                 .toList();
     }
 
-    /** @param stored what the database has for each row */
+    /**
+     * Merges all pods' records for one cache. Valid only after {@link #finish}.
+     *
+     * @param stored the final version of each row in the database
+     */
     CacheHistory history(int cache, Map<Integer, RowVersion> stored) {
         List<Read> finalReads = mergeRecords(cache, PodHistory::finalReads);
         Map<Integer, FinalRowState> finalStates = new HashMap<>();
@@ -216,7 +224,7 @@ final class Pods implements AutoCloseable {
                 .toList();
     }
 
-    /** Why the history cannot prove that the cache was correct; null if it can. */
+    /** Why the cache's records are insufficient for a verdict; null if they suffice. Valid only after {@link #finish}. */
     @Nullable
     String inconclusiveReason(int cache) {
         for (List<PodHistory> pod : histories) {

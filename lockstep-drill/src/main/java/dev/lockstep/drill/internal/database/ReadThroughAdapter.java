@@ -39,6 +39,7 @@ class ReadThroughAdapter implements CacheAdapter {
                 .clientResources(setup.resources())
                 .connect();
         CachedDatabase database = CachedDatabase.of(redis, setup.pool());
+        // Set the URL for reading the replication log. It needs no separate user or password.
         database.followAs(setup.logUrl(), null, null);
         for (CacheKind kind : CacheKind.values()) {
             caches.put(kind, database.cache(kind.cacheName(setup.keyPrefix()), setup.loader(), specs.apply(kind)));
@@ -91,6 +92,7 @@ class ReadThroughAdapter implements CacheAdapter {
         Changes changes = new Changes();
         caches.forEach((kind, cache) -> {
             if (changed.clearAll()) {
+                // addAll() invalidates the whole cache.
                 changes.addAll(cache);
             } else {
                 changes.add(cache, kind.filterRows(changed.rows()));

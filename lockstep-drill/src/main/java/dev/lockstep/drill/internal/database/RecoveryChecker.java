@@ -46,6 +46,7 @@ final class RecoveryChecker {
             List<WriterTimeline> baselineWriters,
             Map<String, List<WriterTimeline>> writersByCache,
             long endNanos) {
+        // A database fault counts as a disruption until the baseline writers have resumed.
         List<Span> disruptions = Stream.concat(
                         otherFaults.stream(),
                         databaseFaults.stream()
@@ -62,6 +63,8 @@ final class RecoveryChecker {
             Map<String, Long> recoveredNanosByCache = new LinkedHashMap<>();
             writersByCache.forEach((name, writers) -> recoveredNanosByCache.put(
                     name, Math.max(resumedNanos(writers, fault), lastStallEndNanos(writers, quietPeriod))));
+            // The fifth argument is the recovery deadline for writers with a cache; NEVER if it falls after the end of
+            // the drill.
             outages.add(new DatabaseOutage(
                     fault.kind(),
                     fault.fromNanos(),
@@ -73,6 +76,7 @@ final class RecoveryChecker {
         return outages;
     }
 
+    /** When the slowest writer had completed the required transactions after the fault was healed; {@code NEVER} if some writer did not. */
     private static long resumedNanos(List<WriterTimeline> writers, InjectedFault fault) {
         return writers.stream()
                 .mapToLong(writer -> writer.transactions().stream()
@@ -97,6 +101,7 @@ final class RecoveryChecker {
         return new Span(fromNanos, endNanos);
     }
 
+    /** When the last transaction ended that was stalled for longer than the recovery limit within the period; 0 if there was none. */
     private static long lastStallEndNanos(List<WriterTimeline> writers, Span quietPeriod) {
         return writers.stream()
                 .flatMap(writer -> writer.transactions().stream())

@@ -51,7 +51,8 @@ final class Reflection {
                         candidate.getName().equals(name) && candidate.getParameterCount() == arguments.length)
                 .filter(candidate -> IntStream.range(0, arguments.length)
                         .allMatch(i -> boxed(candidate.getParameterTypes()[i]).isInstance(arguments[i])))
-                // A list of keys would also pass as one key.
+                // Prefer an overload without an Object parameter: a list of keys would also match the overload for a
+                // single key.
                 .min(Comparator.comparing(
                         candidate -> List.of(candidate.getParameterTypes()).contains(Object.class)))
                 .orElseThrow(() -> new NoSuchMethodException(type.getName() + "." + name));

@@ -27,6 +27,8 @@ record ReplicaReadExemption(int olderPod, List<PodFault> faults) {
         if (read.pod() == olderPod) {
             return read.fromReplica();
         }
+        // SINCE_NOTIFIED is the eventually consistent cache's guarantee. During a STALE_ADDRESS fault, the pod reaches
+        // only the former primary, which is now a replica.
         return promise == Promise.SINCE_NOTIFIED
                 && read.replica() == ReplicaLoad.COUNTED
                 && faults.stream()

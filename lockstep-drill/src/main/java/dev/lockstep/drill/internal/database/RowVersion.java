@@ -4,10 +4,10 @@ import java.io.Serializable;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The value of a row in the database and in its cache: its version number, and the transaction that wrote it.
+ * The value of a row in a drill's database and in its cache: its version number, and the transaction that wrote it.
  *
  * @param number grows by one with each commit of the row
- * @param writer the transaction that made it. Of two with the same number, one was never committed
+ * @param writer the ID of the writing transaction. It distinguishes a rolled-back version from the committed version with the same number
  */
 record RowVersion(long number, long writer) implements Serializable {
 

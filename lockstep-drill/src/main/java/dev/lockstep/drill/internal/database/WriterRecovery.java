@@ -14,7 +14,7 @@ import java.util.stream.IntStream;
  * @param initialBaselineCounts those of the baseline writers at that time
  */
 record WriterRecovery(List<Long> initialCounts, List<Long> initialBaselineCounts) {
-    /** A writer needs at least a second for each transaction. */
+    /** The timeout, in transactions per baseline writer. Writers are paced at one transaction per second, so this is about 30 s or more. */
     static final int TIMEOUT_TRANSACTIONS = 30;
 
     /** How many writers have not recovered yet. One transaction is not enough, since it may have begun before the fault. */

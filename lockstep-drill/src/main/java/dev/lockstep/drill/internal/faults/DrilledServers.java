@@ -34,7 +34,9 @@ public final class DrilledServers implements AutoCloseable {
 
     private final DrillSettings.Topology topology;
     private final LocalDeployment deployment;
+    /** The start script that keeps a primary from returning empty and wiping its replicas. */
     private final GuardScript guard;
+
     private final LongSupplier nanoTime;
     private final DrillListener listener;
     private final ObservedShards observed;
@@ -67,6 +69,7 @@ public final class DrilledServers implements AutoCloseable {
     /** @param serverBin null for the bundled server */
     public static DrilledServers start(
             DrillSettings.Topology topology, @Nullable Path serverBin, LongSupplier nanoTime, DrillListener listener) {
+        // links(true) puts a proxy in front of each server, so that faults can cut or delay its traffic.
         LocalRedis builder = builderFor(topology).password(PASSWORD).links(true);
         if (serverBin != null) {
             builder.serverBin(serverBin);
@@ -84,8 +87,9 @@ public final class DrilledServers implements AutoCloseable {
         return switch (topology) {
             case SENTINEL, ENDPOINT -> LocalRedis.sentinel().replicas(2);
             case CLUSTER ->
-                // A primary that is replaced while slots leave it becomes a replica only if it may migrate. It may
-                // then follow another shard, and the drill sends it back. The barrier keeps other replicas in place.
+                // A primary that is replaced while slots leave it rejoins as a replica only if replica migration is
+                // allowed. It may then follow another shard, which StrayReplicas corrects. The high barrier keeps all
+                // other replicas from migrating.
                 LocalRedis.cluster()
                         .shards(Schedule.shards(topology))
                         .replicas(1)

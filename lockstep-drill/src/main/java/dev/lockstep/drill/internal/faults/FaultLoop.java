@@ -29,6 +29,7 @@ public final class FaultLoop {
     /** The effects of a fault show in the calls right after it, so this many calls still count as part of the fault. */
     private static final long CALLS_AFTER_HEALING = 2L * MIN_CALLS_PER_FAULT;
 
+    /** How long a healed fault waits for {@link #CALLS_AFTER_HEALING} before it may settle without them. */
     private static final long MAX_CALL_WAIT_NANOS = 10_000_000_000L;
 
     private static final class ActiveFault {
@@ -55,14 +56,17 @@ public final class FaultLoop {
     private final ServerPoller poller;
     private final LongSupplier callCount;
     private final List<FaultObserver> observers = new ArrayList<>();
-    private final Consumer<String> progress;
+    private final Consumer<String> progressLog;
     private final Deque<Schedule.Step> pendingSteps;
-    private final List<ActiveFault> running = new ArrayList<>();
+    private final List<ActiveFault> activeFaults = new ArrayList<>();
     private final List<FaultWindow> settledWindows = new ArrayList<>();
     /** Since when the next step has been due but unable to begin; -1 if it is not blocked. */
     private long blockedSinceNanos = -1;
 
-    /** When the application was last known to be frozen. The wait for its calls counts from then at the earliest. */
+    /**
+     * When the application was last known to be frozen. It makes no calls while frozen, so {@link #MAX_CALL_WAIT_NANOS} starts no earlier
+     * than this.
+     */
     private long lastPausedNanos;
 
     @Nullable
@@ -74,12 +78,12 @@ public final class FaultLoop {
             ServerPoller poller,
             Schedule schedule,
             LongSupplier callCount,
-            Consumer<String> progress) {
+            Consumer<String> progressLog) {
         this.context = context;
         this.observed = context.observed();
         this.poller = poller;
         this.callCount = callCount;
-        this.progress = progress;
+        this.progressLog = progressLog;
         this.pendingSteps = new ArrayDeque<>(schedule.steps());
     }
 
@@ -90,11 +94,13 @@ public final class FaultLoop {
     /** Injects, heals and settles the faults that are due. Blocks while a server restarts, which takes a fraction of a second. */
     void tick(long nowNanos) {
         injectNextIfDue(nowNanos);
-        if (running.stream().anyMatch(fault -> fault.isApplicationPause() && fault.healedNanos < 0)) {
+        if (activeFaults.stream().anyMatch(fault -> fault.isApplicationPause() && fault.healedNanos < 0)) {
             lastPausedNanos = nowNanos;
         }
         boolean anyCanSettle = false;
-        for (ActiveFault fault : running) {
+        // Heal each fault whose time is up and that has taken effect. Give up if a fault does not take effect, or the
+        // deployment does not recover from it, within the timeout.
+        for (ActiveFault fault : activeFaults) {
             long healAtNanos = fault.startNanos + fault.run.fault().duration().toNanos();
             if (fault.healedNanos < 0 && nowNanos >= healAtNanos && mayHeal(fault)) {
                 heal(fault, nowNanos);
@@ -118,12 +124,15 @@ public final class FaultLoop {
         }
     }
 
-    /** The application stays frozen until a failover that is under way has happened, however slow the machine is. */
+    /**
+     * Whether the fault has taken effect, and so may be healed. An application pause lasts until every failover in progress has happened,
+     * however slow the machine is.
+     */
     private boolean mayHeal(ActiveFault fault) {
         if (!fault.isApplicationPause()) {
             return fault.run.mayHeal();
         }
-        return running.stream()
+        return activeFaults.stream()
                 .filter(other -> other.healedNanos < 0 && other.run.fault().has(Trait.DISRUPTS_PRIMARY))
                 .allMatch(other -> other.run.mayHeal());
     }
@@ -142,8 +151,9 @@ public final class FaultLoop {
         if (step == null || nowNanos < step.at().toNanos() || failureReason != null) {
             return;
         }
-        if (!canBegin(step.fault()) || waitsForNext(step)) {
-            boolean awaitsCalls = running.stream().anyMatch(fault -> fault.needsMoreCalls);
+        if (!canBegin(step.fault()) || mustWaitForNextStep(step)) {
+            boolean awaitsCalls = activeFaults.stream().anyMatch(fault -> fault.needsMoreCalls);
+            // Time spent waiting for calls does not count toward the timeout, so it restarts the timer.
             blockedSinceNanos = blockedSinceNanos < 0 || awaitsCalls ? nowNanos : blockedSinceNanos;
             if (nowNanos > blockedSinceNanos + TIMEOUT_NANOS) {
                 abort("The deployment was not whole again " + Formats.timestamp(nowNanos - blockedSinceNanos)
@@ -154,18 +164,18 @@ public final class FaultLoop {
         pendingSteps.remove();
         blockedSinceNanos = -1;
         List<FaultKind> others =
-                running.stream().map(other -> other.run.fault().kind()).toList();
+                activeFaults.stream().map(other -> other.run.fault().kind()).toList();
         int shard = step.fault().shard(observed.shardCount());
         observers.forEach(observer -> observer.beforeFault(step.fault().kind(), shard, others));
         long startNanos = context.nanoClock().getAsLong();
         ActiveFault fault = new ActiveFault(FaultRun.inject(context, step.fault()), startNanos);
         observers.forEach(FaultObserver::onFaultInjected);
-        running.add(fault);
-        progress.accept(describe(fault));
+        activeFaults.add(fault);
+        progressLog.accept(describe(fault));
     }
 
     /** If a pause is to begin just before another fault, it waits until that fault can begin too. */
-    private boolean waitsForNext(Schedule.Step step) {
+    private boolean mustWaitForNextStep(Schedule.Step step) {
         return step.fault().kind() == FaultKind.PAUSE_APP
                 && pendingSteps.stream()
                         .skip(1)
@@ -174,20 +184,25 @@ public final class FaultLoop {
     }
 
     /**
-     * A fault of a data node waits until the shard has recovered from the previous fault, and until that fault has settled, unless the
-     * schedule allows the two to overlap. Other faults need only two Sentinels.
+     * Whether the deployment can tolerate the fault now.
+     *
+     * <ul>
+     *   <li>The shard must have the in-sync replicas that the fault needs.
+     *   <li>A companion fault (a fault that removes no copy of the data) must not repeat an active kind, or affect a second Sentinel.
+     *   <li>Any other fault must be allowed to overlap every active fault, and its shard must be ready.
+     * </ul>
      */
     private boolean canBegin(Fault fault) {
         int shard = fault.shard(observed.shardCount());
         ObservedShard observedShard = observed.shard(shard);
-        boolean takesClusterPrimary = observed.shardCount() > 1 && fault.has(Trait.DISRUPTS_PRIMARY);
-        boolean needsReplica = takesClusterPrimary || fault.definition().target() == Target.REPLICA;
+        boolean disruptsClusterPrimary = observed.shardCount() > 1 && fault.has(Trait.DISRUPTS_PRIMARY);
+        boolean needsReplica = disruptsClusterPrimary || fault.definition().target() == Target.REPLICA;
         int requiredReplicas = fault.has(Trait.INCLUDES_REPLICA) ? 2 : needsReplica ? 1 : 0;
         if (observedShard.nodes(NodeLane.State.REPLICA).size() < requiredReplicas) {
             return false; // in the middle of a failover none may be in sync
         }
-        List<Fault> others = running.stream().map(other -> other.run.fault()).toList();
-        // A companion fault removes no copy of the data, so it may overlap other faults.
+        List<Fault> others =
+                activeFaults.stream().map(other -> other.run.fault()).toList();
         if (fault.has(Trait.COMPANION)) {
             boolean targetsSentinel = fault.definition().target() == Target.SENTINEL;
             return others.stream()
@@ -197,21 +212,25 @@ public final class FaultLoop {
         boolean mayOverlapAll = others.stream()
                 .allMatch(other ->
                         other.has(Trait.COMPANION) || Schedule.mayOverlap(fault, other, observed.shardCount()));
-        return mayOverlapAll && (running.isEmpty() ? poller.isHealthy() : isShardReady(fault, shard));
+        return mayOverlapAll && (activeFaults.isEmpty() ? poller.isHealthy() : isShardReady(fault, shard));
     }
 
-    /** Slots also move while a primary is being replaced; every other fault needs one. */
+    /**
+     * A slot move may begin even during a failover. Any other fault needs a healthy shard, or just a live primary if the shard already has
+     * an active fault.
+     */
     private boolean isShardReady(Fault fault, int shard) {
         if (fault.kind() == FaultKind.MOVE_SLOTS) {
             return true;
         }
-        boolean hasActiveFault = running.stream().anyMatch(other -> other.run.shard() == shard);
+        boolean hasActiveFault = activeFaults.stream().anyMatch(other -> other.run.shard() == shard);
         return hasActiveFault ? observed.shard(shard).isPrimaryUp() : poller.isHealthy(shard);
     }
 
     private void heal(ActiveFault fault, long nowNanos) {
         fault.run.heal();
-        // A checker relies on the end of a pause, and a server's restart in this tick may have delayed it.
+        // For an application pause, read the clock again: checkers need its exact end, and a server restart may have
+        // delayed this tick.
         fault.healedNanos =
                 Math.max(fault.isApplicationPause() ? context.nanoClock().getAsLong() : nowNanos, fault.startNanos + 1);
         fault.callCountAtHealing = callCount.getAsLong();
@@ -222,13 +241,13 @@ public final class FaultLoop {
     }
 
     private void settle(long nowNanos) {
-        for (Iterator<ActiveFault> iterator = running.iterator(); iterator.hasNext(); ) {
+        for (Iterator<ActiveFault> iterator = activeFaults.iterator(); iterator.hasNext(); ) {
             ActiveFault fault = iterator.next();
             if (canSettle(fault, nowNanos)) {
                 iterator.remove();
                 settledWindows.add(
                         window(fault, context.nanoClock().getAsLong())); // a restart may have delayed this tick
-                progress.accept("whole again after: " + describe(fault));
+                progressLog.accept("whole again after: " + describe(fault));
             }
         }
     }
@@ -256,11 +275,11 @@ public final class FaultLoop {
 
     /** Whether every fault was injected, healed and settled, or the loop has given up. */
     public boolean isDone() {
-        return failureReason != null || (pendingSteps.isEmpty() && running.isEmpty());
+        return failureReason != null || (pendingSteps.isEmpty() && activeFaults.isEmpty());
     }
 
     void healAll(long nowNanos) {
-        for (ActiveFault fault : running) {
+        for (ActiveFault fault : activeFaults) {
             if (fault.healedNanos < 0) {
                 heal(fault, nowNanos);
             }
@@ -276,7 +295,7 @@ public final class FaultLoop {
     /** The faults so far, in the order of their start. */
     public List<FaultWindow> windows(long nowNanos) {
         List<FaultWindow> all = new ArrayList<>(settledWindows);
-        running.forEach(fault -> all.add(window(fault, nowNanos)));
+        activeFaults.forEach(fault -> all.add(window(fault, nowNanos)));
         all.sort((a, b) -> Long.compare(a.fromNanos(), b.fromNanos()));
         return all;
     }

@@ -138,7 +138,7 @@ final class FaultRun {
         healAction.run();
     }
 
-    /** Why a fault that ends by itself has failed; null if it has not failed. */
+    /** Why the fault's background work failed, or why no target was found; null if nothing has failed. */
     @Nullable
     Throwable failure() {
         if (!backgroundTask.isCompletedExceptionally()) {

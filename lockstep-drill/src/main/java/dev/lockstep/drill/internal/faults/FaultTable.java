@@ -58,15 +58,21 @@ public final class FaultTable {
         AWAITS_FAILOVER,
         /** The primary is replaced, but keeps running. */
         OLD_PRIMARY_LIVES,
-        /** At most the primary is down or out of reach, and every replica gets what it sent. A write that one confirmed must survive. */
+        /**
+         * The fault affects at most the primary's availability, and the replicas receive all that the primary sent. A write that one
+         * replica confirmed must therefore survive.
+         */
         SPARES_REPLICAS,
         /** The shard may lose even the writes that all its replicas had confirmed. */
         MAY_LOSE_CONFIRMED_WRITES,
-        /** Servers cannot reach each other. No slots move meanwhile, and no companion slows a link. */
+        /**
+         * Servers cannot reach each other. The schedule overlaps this fault with no slot move, and with no {@link #COMPANION} fault that
+         * adds latency.
+         */
         PARTITION,
-        /** The fault would hold up a move of slots, so none runs beside it. */
+        /** The fault would block a slot move, so the schedule never overlaps the two. */
         BLOCKS_MOVES,
-        /** The schedule draws a delay for the fault. */
+        /** The fault adds network latency, whose amount the schedule draws. */
         SLOWS_LINK,
         /** The fault removes no copy of the data, so it may overlap any other. */
         COMPANION,
@@ -117,7 +123,8 @@ public final class FaultTable {
                 case SENTINEL -> !has(Trait.CLUSTER_ONLY);
                 // A cluster's shard has one replica. If that fails too, no node can take over.
                 case CLUSTER -> target != Target.SENTINEL && !has(Trait.INCLUDES_REPLICA);
-                // The Sentinels stand for a service's own machinery, which no client sees.
+                // Behind an endpoint, the Sentinels simulate the managed service's internal failover, so they are not
+                // targeted.
                 case ENDPOINT -> !has(Trait.CLUSTER_ONLY) && target != Target.SENTINEL;
             };
         }
@@ -255,6 +262,7 @@ public final class FaultTable {
         return run.inBackground(run.server()::restartEmpty);
     }
 
+    /** Restarts the server empty, but through the guard: a start script that keeps it from returning as primary and wiping its replicas. */
     private static Runnable restartGuarded(FaultRun run) {
         return run.inBackground(() -> run.context().guard().restartEmpty(run.deployment(), run.server()));
     }
@@ -277,6 +285,7 @@ public final class FaultTable {
         return run.inBackground(mover::run);
     }
 
+    /** Cuts the border of the target servers: the network links between them and the other side of the partition. */
     private static Runnable isolate(FaultRun run) {
         run.deployment().border(run.servers()).forEach(Link::cut);
         return () -> run.deployment().border(run.servers()).forEach(Link::heal);
@@ -294,6 +303,7 @@ public final class FaultTable {
         return link::heal;
     }
 
+    /** Holds back all traffic on the existing client connections, which stay open. */
     private static Runnable holdClients(FaultRun run) {
         Link link = run.deployment().clientLink(run.server());
         link.connections().forEach(LinkConnection::hold);
@@ -317,7 +327,10 @@ public final class FaultTable {
                 .forEach(node -> run.deployment().link(node, run.server()).heal());
     }
 
-    /** The links stay cut until the primary is replaced, because the writes in transit would otherwise still arrive. */
+    /**
+     * Cuts the primary off from its replicas, lets it accept writes for 300 ms, and kills it. The links stay cut until the primary is
+     * replaced, because the writes in transit would otherwise still arrive.
+     */
     private static Runnable loseWrites(FaultRun run) {
         run.inBackground(() -> {
             linksToReplicas(run).forEach(Link::cut);
@@ -361,6 +374,7 @@ public final class FaultTable {
                     client.switchover(replica.host() + ":" + replica.port());
                     return;
                 } catch (SwitchoverException e) {
+                    // Do not retry if the failed attempt has already changed the deployment.
                     if (e.changed() || attempt == MAX_SWITCHOVER_ATTEMPTS) {
                         throw e;
                     }

@@ -65,6 +65,8 @@ final class ObservedShard {
             recordStepDown(node, repliedNanos);
             return;
         }
+        // The node reports itself as primary. If the node or its replication ID is new, it has either taken over, or
+        // is a former primary that has not stepped down (OUSTED).
         String nodeReplicationId = info.position().history();
         if (!node.equals(primary) || !nodeReplicationId.equals(replicationId)) {
             if (!takesOver(info)) {
@@ -88,6 +90,7 @@ final class ObservedShard {
         });
     }
 
+    /** Records, in the changes that replaced this node, that it no longer accepts writes under its old replication ID. */
     private void recordStepDown(String node, long atNanos) {
         changes.replaceAll(change -> change.oldPrimary().equals(node) ? change.withStepDownAt(atNanos) : change);
     }

@@ -124,8 +124,8 @@ public final class ObservedShards {
     }
 
     /**
-     * The nodes that follow a node of another shard while their own shard has a primary. A node that returns after its slots went to
-     * several shards follows the one that claimed the last of them.
+     * The replicas that follow a node of another shard, although their own shard has a primary. This happens when a former primary returns
+     * after its slots went to several shards: Redis makes it follow the node that took its last slot.
      */
     List<String> strayReplicas() {
         return shardByNode.entrySet().stream()

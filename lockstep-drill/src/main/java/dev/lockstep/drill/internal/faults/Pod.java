@@ -62,12 +62,15 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
         Daemons.start("drill-pod" + number, this::readMessages);
     }
 
-    /** The JVM's own messages must stay off stdout. The clients get the system properties that they would have had here. */
+    /**
+     * Builds the pod's command line. JVM messages go to stderr, because stdout carries the serialized replies. The Lockstep, Lettuce and
+     * Netty system properties are passed on.
+     */
     private static List<String> commandLine(Class<?> program, List<Path> jars, Path folder, String... options) {
         List<String> command = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-XX:+ExitOnOutOfMemoryError",
-                "-XX:-UsePerfData", // a killed JVM would leave that file behind
+                "-XX:-UsePerfData", // a killed JVM would leave its hsperfdata file behind
                 "-XX:+DisplayVMOutputToStderr",
                 "-Xlog:disable",
                 "-Xlog:all=error:stderr"));
@@ -149,9 +152,9 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
     }
 
     /**
-     * The last status that the pod has reported for each part.
+     * The last status that the pod has reported for each of its clients or caches.
      *
-     * @throws IllegalStateException if it has ended
+     * @throws IllegalStateException if the pod has ended
      */
     public List<S> status() {
         if (terminated.isDone()) {

@@ -30,7 +30,7 @@ public record Schedule(List<Step> steps, Duration length) {
 
     private static final long MIN_PAUSE_MILLIS = 1_000;
 
-    /** These companions come first, in this order, so that every seed keeps its schedule. */
+    /** The head of the list from which companion faults are drawn. Changing this order would change the schedule of every seed. */
     private static final List<FaultKind> FIRST_COMPANIONS = List.of(
             FaultKind.SLOW_PRIMARY_REPLICA,
             FaultKind.CUT_APP_REPLICA,
@@ -89,8 +89,8 @@ public record Schedule(List<Step> steps, Duration length) {
     }
 
     /**
-     * The default drill: write and read everywhere; a replica dies and returns; a new
-     * replica joins; in a cluster slots move; a primary is killed; the old primary returns as a replica.
+     * The schedule of the default drill: a replica is killed and restarted, a new replica joins, slots move (in a cluster), and a primary
+     * is killed and returns as a replica.
      */
     public static Schedule fixed(DrillSettings.Topology topology) {
         if (topology == DrillSettings.Topology.CLUSTER) {
@@ -126,6 +126,7 @@ public record Schedule(List<Step> steps, Duration length) {
                 new Fault(FaultKind.SLOW_PRIMARY_REPLICA, Duration.ofSeconds(4), selector, Duration.ofMillis(200)));
     }
 
+    /** Creates a step. The selector is a number that chooses the fault's shard, and its target within the shard. */
     private static Step step(long atMillis, FaultKind kind, long durationMillis, int selector) {
         return new Step(
                 Duration.ofMillis(atMillis),
@@ -133,13 +134,14 @@ public record Schedule(List<Step> steps, Duration length) {
     }
 
     /**
-     * A different schedule for each seed. Pauses of the application are laid over the other faults, and have random numbers of their
-     * own, so a seed has the same faults of its servers with them and without.
+     * Draws a schedule from the seed. Application pauses are added afterwards from a separate random generator, so a seed has the same
+     * server faults with and without them.
      *
      * @param kinds the faults to choose from, not empty
      */
     static Schedule random(DrillSettings.Topology topology, long seed, Duration length, Set<FaultKind> kinds) {
         Set<FaultKind> serverFaults = EnumSet.copyOf(kinds);
+        // Nothing is added afterwards if pauses were not selected, or are the only kind.
         if (!serverFaults.remove(FaultKind.PAUSE_APP) || serverFaults.isEmpty()) {
             return drawSchedule(topology, seed, length, kinds);
         }
@@ -175,24 +177,26 @@ public record Schedule(List<Step> steps, Duration length) {
         return new Schedule(result, length);
     }
 
+    /** Draws faults one after another, each followed by its recovery time, until the next fault no longer fits. */
     private static Schedule drawSchedule(
             DrillSettings.Topology topology, long seed, Duration length, Set<FaultKind> kinds) {
         SplittableRandom random = new SplittableRandom(seed);
         List<FaultKind> candidates = kinds.stream().sorted().toList();
         List<FaultKind> companions = companions(candidates);
         List<Step> steps = new ArrayList<>();
-        List<FaultKind> remaining = new ArrayList<>();
+        List<FaultKind> undrawnKinds = new ArrayList<>();
         long atMillis = 2_000L + random.nextInt(1_000);
         while (true) {
-            if (remaining.isEmpty()) {
-                remaining.addAll(
+            if (undrawnKinds.isEmpty()) {
+                undrawnKinds.addAll(
                         candidates); // draw without replacement, so that a short drill does not repeat one kind
             }
-            Fault fault = drawFault(remaining.remove(random.nextInt(remaining.size())), random);
+            Fault fault = drawFault(undrawnKinds.remove(random.nextInt(undrawnKinds.size())), random);
             long endMillis = atMillis + fault.duration().toMillis();
             if (endMillis + recoveryMillis(fault.kind()) > length.toMillis()) {
                 break;
             }
+            // With a chance of 1 in 3, add a companion that starts slightly earlier and ends slightly later.
             if (!companions.isEmpty() && random.nextInt(3) == 0) {
                 FaultKind companion = companions.get(random.nextInt(companions.size()));
                 if (allowsOverlap(fault)
@@ -206,6 +210,7 @@ public record Schedule(List<Step> steps, Duration length) {
                 }
             }
             steps.add(new Step(Duration.ofMillis(atMillis), fault));
+            // In a cluster, with a chance of 1 in 2, try to add a second, overlapping fault.
             if (shards(topology) > 1 && random.nextInt(2) == 0) {
                 Step other = drawOverlappingStep(fault, atMillis, candidates, random, shards(topology));
                 if (other != null
@@ -228,15 +233,15 @@ public record Schedule(List<Step> steps, Duration length) {
         SplittableRandom random = new SplittableRandom(seed);
         List<FaultKind> candidates = kinds.stream().sorted().toList();
         List<Step> steps = new ArrayList<>();
-        List<FaultKind> remaining = new ArrayList<>();
+        List<FaultKind> undrawnKinds = new ArrayList<>();
         long atMillis = 2_000L + random.nextInt(1_000);
         for (int i = 0; ; i++) {
-            if (remaining.isEmpty()) {
-                remaining.addAll(candidates);
+            if (undrawnKinds.isEmpty()) {
+                undrawnKinds.addAll(candidates);
             }
             FaultKind next = i % 2 == 0 && kinds.contains(FaultKind.LOSE_WRITES)
                     ? FaultKind.LOSE_WRITES
-                    : remaining.remove(random.nextInt(remaining.size()));
+                    : undrawnKinds.remove(random.nextInt(undrawnKinds.size()));
             Step step = new Step(Duration.ofMillis(atMillis), drawFault(next, random));
             if (i > 0 && endMillis(step) > length.toMillis()) {
                 return new Schedule(steps, length);
@@ -296,7 +301,7 @@ public record Schedule(List<Step> steps, Duration length) {
 
     /**
      * Whether two faults, neither of them a companion, may overlap. They must target different shards of a cluster, at most one may target
-     * a primary, and neither may add or remove nodes. Slots may move meanwhile, as long as their keys can.
+     * a primary, and neither may be exclusive. Slot moves follow the rules of {@link #mayOverlapMove}.
      */
     static boolean mayOverlap(Fault one, Fault other, int shards) {
         if (shards == 1 || !allowsOverlap(one) || !allowsOverlap(other)) {
@@ -310,8 +315,11 @@ public record Schedule(List<Step> steps, Duration length) {
     }
 
     /**
-     * A primary that imports slots takes a new epoch for each one without a vote. If it is replaced but still alive, it may take the
-     * very epoch in which its replica was elected, and keep the slots. Redis then leaves the shard split in two.
+     * Whether a fault may overlap a slot move. The fault must not be another move, block the move, or replace the destination's primary
+     * while that node stays alive.
+     *
+     * <p>The reason for the last rule: an importing primary bumps its config epoch for each slot without a vote. After being replaced, it
+     * may reach the very epoch in which its replica was elected, and keep the slots. Redis then leaves the shard split in two.
      */
     private static boolean mayOverlapMove(Fault move, Fault other, int shards) {
         return !movesSlots(other)

@@ -143,6 +143,10 @@ public final class ServerPoller implements AutoCloseable {
         }
     }
 
+    /**
+     * Whether an entry of SENTINEL REPLICAS, a flat list of names and values, has exactly the flags "slave" and the master-link-status
+     * "ok".
+     */
     private static boolean canBePromoted(Object replica) {
         return replica instanceof List<?> fields
                 && fields.contains("slave")
@@ -172,6 +176,7 @@ public final class ServerPoller implements AutoCloseable {
                     .sorted()
                     .toList();
         }
+        // A Sentinel agrees if the port that it reports is that of the only primary.
         return deployment.sentinels().stream()
                 .map(LocalServer::name)
                 .filter(name -> !primaries.stream()

@@ -28,6 +28,7 @@ public final class SlotMover {
         this.context = context;
         int shards = context.observed().shardCount();
         int from = fault.shard(shards);
+        // The end time is Long.MAX_VALUE until the move completes.
         this.move = new SlotPlacement.Move(
                 chooseSlots(from, fault.selector()),
                 from,
@@ -37,7 +38,7 @@ public final class SlotMover {
         context.placement().recordMoveStarted(move);
     }
 
-    /** Every second slot with keys, at most, and those around it. */
+    /** Chooses every second slot of the shard that holds workload keys, with its neighbours, until about {@link #MAX_SLOTS} are chosen. */
     private Set<Integer> chooseSlots(int from, int selector) {
         BitSet owned = context.placement().ownedBy(from);
         List<Integer> withKeys =
@@ -82,8 +83,10 @@ public final class SlotMover {
     }
 
     /**
-     * Moves to the target those slots that a third node owns. A target that dies before its replica learns of new slots comes back as the
-     * primary of just those slots. Once it loses them, it follows the node that replaced it.
+     * Moves to the destination any of the slots that a third node owns, and returns whether those moves completed.
+     *
+     * <p>The third node is a former destination primary that died before its replica learned of the new slots. It restarts as the primary
+     * of just those slots. Once it loses them, it becomes a replica of the node that replaced it.
      */
     private boolean reclaimStraySlots(List<Integer> slots, LocalServer from, LocalServer to) {
         int[] ports = SlotOwners.ownerPorts(to);

@@ -28,6 +28,7 @@ public final class SlotOwners {
                 observed.assignToShard(replica.name(), replica.port(), shard);
             }
         }
+        // Start with each slot's owner port, and replace it in place with the shard index.
         int[] shards = ownerPorts(primaries.get(0));
         for (int slot = 0; slot < shards.length; slot++) {
             shards[slot] = observed.shardAt(shards[slot]);

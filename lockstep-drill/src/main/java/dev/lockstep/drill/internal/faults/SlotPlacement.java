@@ -83,6 +83,8 @@ public final class SlotPlacement {
     public synchronized boolean mayOwn(int shard, int slot, long fromNanos, long toNanos) {
         int owner = initialOwners[slot];
         long ownedSinceNanos = Long.MIN_VALUE;
+        // Walk through the slot's owners in order. Each may hold it from the start of the move that brings it until
+        // the end of the move that takes it away.
         for (Move move : moves) {
             if (move.slots.contains(slot)) {
                 if (owner == shard && ownedSinceNanos <= toNanos && fromNanos <= move.endNanos) {

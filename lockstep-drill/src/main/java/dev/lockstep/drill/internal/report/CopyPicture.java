@@ -108,7 +108,7 @@ public final class CopyPicture {
                 points.toString());
     }
 
-    /** Acknowledged writes per second, each bucket from the first and last count in it. */
+    /** Draws the acknowledged writes per second. The rate between two consecutive samples fills the buckets that they span. */
     private void drawWriteRate() {
         double[] rates = new double[BUCKETS];
         List<Sample> samples = result.samples();

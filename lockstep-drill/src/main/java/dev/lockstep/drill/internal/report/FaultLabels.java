@@ -33,6 +33,7 @@ public final class FaultLabels {
             String text = name.apply(fault);
             int letters = text.length();
             double x = Math.min(axis.x(fault.fromNanos()), right - letters * LETTER_WIDTH);
+            // Use the lowest line whose last label ends before x. If no line is free, the label is omitted.
             int line = 0;
             while (line < MAX_LINES && lineEnds[line] > x) {
                 line++;

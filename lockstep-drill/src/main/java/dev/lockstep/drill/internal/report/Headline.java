@@ -48,7 +48,10 @@ public final class Headline {
         };
     }
 
-    /** Whether an unguarded primary came back empty, and nothing went wrong but the loss, which no client can prevent. */
+    /**
+     * Whether a primary restarted empty without the guard and lost writes, which no client can prevent, and the client violated no other
+     * guarantee.
+     */
     public static boolean serversLostWrites(DrillResult result) {
         ClientResult client = result.clients().get(0);
         return result.faults().stream().anyMatch(fault -> fault.kind() == FaultKind.UNGUARDED_EMPTY_PRIMARY)

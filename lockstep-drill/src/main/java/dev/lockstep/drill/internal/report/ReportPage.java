@@ -99,7 +99,7 @@ public final class ReportPage {
         addDetails("<details open>", title, note, lines);
     }
 
-    /** As {@link #evidence}, but the reader must click to see the list. */
+    /** Like {@link #addEvidence}, but the list is collapsed until the reader clicks it. */
     public void addCollapsedEvidence(String title, String note, List<String> lines) {
         addDetails("<details>", title, note, lines);
     }

@@ -69,7 +69,10 @@ public final class TimelinePicture {
         for (int i = 0; i < nodes.size(); i++) {
             drawLane(nodes.get(i), LANES_TOP + i * LANE_HEIGHT);
         }
-        int peak = charts.stream().mapToInt(TimelinePicture::peak).max().orElse(1);
+        int peak = charts.stream()
+                .mapToInt(TimelinePicture::maxCallsPerBucket)
+                .max()
+                .orElse(1);
         for (int i = 0; i < charts.size(); i++) {
             drawChart(charts.get(i), chartsTop + i * (CHART_HEIGHT + CHART_GAP), Math.max(1, peak));
         }
@@ -102,11 +105,13 @@ public final class TimelinePicture {
     private void drawFaultLabel(int index, double badgeX) {
         FaultWindow fault = faults.get(index);
         double nextX = index + 1 < faults.size() ? axis.x(faults.get(index + 1).fromNanos()) : TimeAxis.RIGHT;
+        // Estimate the label's width at 6.1 px per character, plus room for the badges.
         if (nextX - badgeX > 26 + fault.text().length() * 6.1) {
             svg.add("<text x=\"%.1f\" y=\"17\">%s</text>", badgeX + 14, fault.text());
         }
     }
 
+    /** Draws one node's states as a horizontal bar: thin while the node is down, and hatched while it is in an abnormal state. */
     private void drawLane(NodeLane lane, double y) {
         svg.add("<text x=\"%.0f\" y=\"%.1f\" text-anchor=\"end\">%s</text>", TimeAxis.LEFT - 12, y + 15, lane.name());
         for (NodeLane.Span span : lane.spans()) {
@@ -158,7 +163,7 @@ public final class TimelinePicture {
         };
     }
 
-    private static int peak(Chart chart) {
+    private static int maxCallsPerBucket(Chart chart) {
         Throughput throughput = chart.calls();
         int peak = 0;
         for (int i = 0; i < throughput.reads().size(); i++) {
@@ -198,6 +203,7 @@ public final class TimelinePicture {
                 TimeAxis.LEFT - 12,
                 bottom - scale * peak + 4 + 22 + extraNameHeight,
                 Formats.number(peak * 1_000L / bucketMillis()) + "/s");
+        // Stack the areas: draw the total in the colour of reads, and then the writes over it.
         drawArea(calls.writes(), calls.reads(), bottom, scale, "var(--read)");
         drawArea(calls.writes(), List.of(), bottom, scale, "var(--write)");
         svg.add(
@@ -257,6 +263,7 @@ public final class TimelinePicture {
                     Formats.UNCONFIRMED_LABEL);
             int violations = calls.violations().get(i);
             if (violations > 0) {
+                // Draw a diamond that grows with the number of violations.
                 double middle = axis.x(i * bucketNanos + bucketNanos / 2);
                 double size = Math.min(7, 2.6 + Math.sqrt(violations) * 0.5);
                 svg.add(

@@ -18,7 +18,7 @@ public final class LogLines implements AutoCloseable {
     private final AppenderBase<ILoggingEvent> appender = new AppenderBase<>() {
         @Override
         protected void append(ILoggingEvent event) {
-            event.prepareForDeferredProcessing(); // or it would name the thread that reads it
+            event.prepareForDeferredProcessing(); // captures the name of the logging thread now
             events.add(event);
         }
     };

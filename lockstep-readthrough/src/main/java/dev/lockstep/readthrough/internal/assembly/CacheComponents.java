@@ -15,20 +15,22 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The components to which one {@code ReadThrough} delegates.
+ * The components to which one {@code ReadThrough} cache delegates.
  *
- * @param namespaceNaming null if the cache has a loader, and so only one namespace
- * @param near null without a near cache
- * @param writer null if the cache is soon-equal
+ * @param keyspace builds the Redis keys of the default namespace
+ * @param namespacePolicies gives each namespace the lifetime of its generation tokens, the random IDs in Redis whose deletion clears it.
+ *     Null if the cache has a loader, and so only one namespace
+ * @param near the in-process cache; null if there is none
+ * @param invalidator invalidates keys before a commit; null for a soon-equal cache, whose keys are deleted after the commit
  */
 public record CacheComponents<K, V>(
-        Keyspace cells,
-        @Nullable Function<Namespace, GenerationPolicy> namespaceNaming,
+        Keyspace keyspace,
+        @Nullable Function<Namespace, GenerationPolicy> namespacePolicies,
         ReadExecutor<K, V> reads,
         LoadExecutor<K, V> loads,
         Refreshes<K, V> refreshes,
         @Nullable NearValues<K, V> near,
-        @Nullable Invalidator writer,
+        @Nullable Invalidator invalidator,
         View<String, String> redis,
-        LongSupplier clock,
+        LongSupplier nanoClock,
         Warnings warnings) {}

@@ -39,7 +39,13 @@ import java.util.function.Function;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
-/** Creates and wires the caches of one database, and owns the components that need closing. */
+/**
+ * Creates and wires the caches of one database, and owns the components that need closing.
+ *
+ * <p>A <em>never-older</em> cache is invalidated before each commit. Its readers consult the <em>gate</em>, a database row that records
+ * which Redis entries are valid after a failover. A <em>soon-equal</em> cache is invalidated after the commit, and keeps no state in the
+ * database.
+ */
 public final class CacheFactory {
 
     /** How long a read waits for Redis before it falls back to the database. */
@@ -54,7 +60,7 @@ public final class CacheFactory {
     private final TimeAndRandom timeAndRandom;
     private final ThreadPoolExecutor refreshExecutor = Refreshes.newExecutor();
     private final List<NearValues<?, ?>> nearCaches = new ArrayList<>();
-    private final ChangeLogSettings logAccess;
+    private final ChangeLogSettings changeLogSettings;
     private @Nullable FollowerSupervisor followerSupervisor;
 
     public CacheFactory(
@@ -63,11 +69,11 @@ public final class CacheFactory {
         this.database = database;
         this.connectionChecks = connectionChecks;
         this.timeAndRandom = timeAndRandom;
-        logAccess = new ChangeLogSettings(database);
+        changeLogSettings = new ChangeLogSettings(database);
     }
 
-    public ChangeLogSettings logAccess() {
-        return logAccess;
+    public ChangeLogSettings changeLogSettings() {
+        return changeLogSettings;
     }
 
     /**
@@ -83,21 +89,23 @@ public final class CacheFactory {
             throws SQLException {
         boolean neverOlder = writerTransactions != null;
         DatabaseGate databaseGate = writerTransactions == null ? null : writerTransactions.gate();
+        // If a failover loses writes, the client deletes their keys for a soon-equal cache. For a never-older cache,
+        // the gate invalidates them.
         View<String, String> view = redis.primary()
                 .codec(RedisEntries.CODEC)
                 .repairing(neverOlder ? RepairPolicy.IGNORE : RepairPolicy.INVALIDATE);
         RedisEntries entries = new RedisEntries(name, view.within(READ_TIMEOUT), !neverOlder);
-        CacheConfig.FollowSpec following = spec.followSpec();
+        CacheConfig.FollowSpec followSpec = spec.followSpec();
         Keyspace keyspace = new Keyspace(
                 name,
                 namespace,
-                following == null
+                followSpec == null
                         ? GenerationPolicy.LONG_LIVED
-                        : GenerationPolicy.forStalenessBound(following.bound()));
-        FollowedCache followed = following == null || databaseGate == null
+                        : GenerationPolicy.forStalenessBound(followSpec.bound()));
+        FollowedCache followed = followSpec == null || databaseGate == null
                 ? null
                 : getOrStartSupervisor(databaseGate)
-                        .add(new FollowedCache(keyspace, following, timeAndRandom.nanoClock()));
+                        .add(new FollowedCache(keyspace, followSpec, timeAndRandom.nanoClock()));
         ReplicaLoadHandler replicaPolicy =
                 new ReplicaLoadHandler(name, spec, () -> clear(view, keyspace), timeAndRandom.nanoClock());
         LoadExecutor<K, V> loads = new LoadExecutor<>(
@@ -164,11 +172,11 @@ public final class CacheFactory {
      */
     private static Function<Namespace, GenerationPolicy> namespacePolicies(Keyspace root, CacheConfig<?> spec) {
         GenerationPolicy longLived = GenerationPolicy.forExpiry(spec.expiryMillis());
-        CacheConfig.FollowSpec following = spec.followSpec();
-        if (following == null) {
+        CacheConfig.FollowSpec followSpec = spec.followSpec();
+        if (followSpec == null) {
             return namespace -> longLived;
         }
-        boolean wholeTables = following.rules().stream().allMatch(rule -> rule.column() == null);
+        boolean wholeTables = followSpec.rules().stream().allMatch(rule -> rule.column() == null);
         return namespace ->
                 wholeTables && namespace.parents().contains(root.namespace()) ? longLived : root.generationPolicy();
     }
@@ -177,7 +185,7 @@ public final class CacheFactory {
         gate.requireNotShutDown();
         if (followerSupervisor == null) {
             followerSupervisor = new FollowerSupervisor(
-                    logAccess.createLogFactory(gate, timeAndRandom), gate, redis, WRITE_TIMEOUT, timeAndRandom);
+                    changeLogSettings.createLogFactory(gate, timeAndRandom), gate, redis, WRITE_TIMEOUT, timeAndRandom);
         }
         return followerSupervisor;
     }
@@ -212,7 +220,7 @@ public final class CacheFactory {
             throws SQLException {
         CacheConfig.NearSpec nearSpec = spec.near();
         if (databaseGate != null) {
-            // Rounded up, since writers wait for whole milliseconds.
+            // The lease is how long writers wait for near caches to drop a key. Round it up to whole milliseconds.
             databaseGate.requestNearLease(
                     keyspace.leaseId(),
                     nearSpec == null

@@ -154,7 +154,10 @@ public final class FollowedCache {
         redisErrorAtNanos = nanoClock.getAsLong();
     }
 
-    /** This process will not retry soon, so its last failure is dropped as long as other followers keep up. */
+    /**
+     * Called when this process loses the follower election. It will not retry soon, so its last failure is cleared if other followers keep
+     * up.
+     */
     synchronized void onNotElected() {
         lastFailure = isProven ? null : lastFailure;
     }
@@ -162,6 +165,7 @@ public final class FollowedCache {
     /** @param millisLeft the TTL of the {@link #proofKey}; negative if it is missing, or Redis did not reply */
     synchronized void onProofTtl(long millisLeft, long queriedAtNanos) {
         if (millisLeft >= 0) {
+            // The proof key expires one generation TTL after the proof, so its remaining TTL gives the proof's time.
             provenAtNanos = queriedAtNanos - TimeUnit.MILLISECONDS.toNanos(generationTtlMillis() - millisLeft);
             if (!isProven) {
                 log.debug("A log follower has caught up for the cache {}", name());

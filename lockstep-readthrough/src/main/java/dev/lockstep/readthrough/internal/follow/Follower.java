@@ -54,8 +54,9 @@ final class Follower {
     private static final long MIN_HEARTBEAT_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     /**
-     * A generation key within one epoch. The gate (a database row) assigns a new epoch ID after each Redis failover, so all times for one
-     * instance come from the same server's clock.
+     * The Redis key of a generation token, with the epoch ID of its slot. The gate (a database row that records each Redis primary's
+     * replication ID) assigns a new epoch ID after each failover. So all times stored under one {@code EpochKey} come from the same
+     * server's clock.
      */
     private record EpochKey(RedisKey generationKey, String epochId) {}
 
@@ -154,6 +155,7 @@ final class Follower {
                 followedByName.put(cache.name(), cache);
             }
         }
+        // sendHeartbeat() backdates the start of coverage by ROUNDING_MILLIS. The log must have been open by then.
         Thread.sleep(2 * ROUNDING_MILLIS);
         long nextHeartbeatNanos = nanoClock.getAsLong();
         while (!stopped && !followedByName.isEmpty()) {
@@ -170,6 +172,7 @@ final class Follower {
                     followedByName.values().forEach(cache -> extendGenerations(cache, heartbeat));
                 }
             }
+            // Check the oldest pending heartbeat for a timeout.
             if (pendingHeartbeats.values().stream()
                     .limit(1)
                     .anyMatch(heartbeat -> nanoClock.getAsLong() - heartbeat.startNanos > heartbeatTimeoutNanos)) {
@@ -200,6 +203,7 @@ final class Follower {
         timeReplies.forEach((generationKey, reply) -> {
             Testimony<Long> time = reply.join();
             GateState.SlotEpoch epoch = gate.epochAt(generationKey.slot());
+            // Use the time only if its server has the replication ID ("history") that the gate records.
             if (time != null && time.value() != null && epoch.hasReplicationId(String.valueOf(time.history()))) {
                 EpochKey epochKey = new EpochKey(generationKey, epoch.epochId());
                 redisTimesMillis.put(epochKey, time.value());
@@ -221,7 +225,7 @@ final class Follower {
         });
         batch.keysByCache()
                 .forEach((name, keys) ->
-                        keys.forEach(key -> redisKeys.add(cacheOf(name).keyspace.legacyKey(key))));
+                        keys.forEach(key -> redisKeys.add(cacheOf(name).keyspace.unnormalizedKey(key))));
         dependencies.invalidator().delete(redisKeys);
         batch.keysByCache().forEach((name, keys) -> cacheOf(name).deletedKeys.add(keys.size()));
     }
@@ -230,6 +234,10 @@ final class Follower {
         return Objects.requireNonNull(followedByName.get(name));
     }
 
+    /**
+     * Extends a cache's generation tokens after a heartbeat has come back. If all succeed, it also renews the cache's proof key, whose TTL
+     * shows other processes that a follower is keeping up.
+     */
     private void extendGenerations(FollowedCache cache, Heartbeat heartbeat) {
         cache.onFollowing();
         GateState gate = dependencies.gate().lastKnownState();

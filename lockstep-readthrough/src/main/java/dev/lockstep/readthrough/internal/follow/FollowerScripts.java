@@ -63,7 +63,7 @@ final class FollowerScripts {
             "if (redis.call('GET', KEYS[1]) or ARGV[1]) ~= ARGV[1] then return 0 end"
                     + " redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2]) return 1";
 
-    /** Tries the time and expiry commands of the other scripts. Changes nothing, since the key does not exist. */
+    /** Checks that ACLs allow the time and expiry commands of the other scripts. Changes nothing, since the key does not exist. */
     private static final String PERMISSION_PROBE_SCRIPT =
             NOW_MILLIS_PREFIX + "redis.call('PEXPIREAT', KEYS[1], 1) return redis.call('PTTL', KEYS[1])";
 
@@ -143,6 +143,7 @@ final class FollowerScripts {
                 .add(1)
                 .addKey(key)
                 .addValues(arguments);
+        // proven() sends INFO after the command to get the server's replication ID.
         CompletableFuture<Testimony<Long>> reply = witness.proven(
                         new Command<>(CommandType.EVAL, new IntegerOutput<>(RedisEntries.CODEC), evalArgs))
                 .toCompletableFuture();

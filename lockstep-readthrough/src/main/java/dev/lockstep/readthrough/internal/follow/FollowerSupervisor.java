@@ -31,6 +31,10 @@ import org.slf4j.LoggerFactory;
 public final class FollowerSupervisor {
 
     private static final Logger log = LoggerFactory.getLogger("dev.lockstep.readthrough.CachedDatabase");
+    /**
+     * A follower commits heartbeats and reads them back from the log. Each one extends the TTL of the caches' generation tokens, the Redis
+     * keys without which cached values are invalid.
+     */
     private static final int HEARTBEATS_PER_TTL = 10;
 
     /** PostgreSQL retains WAL from the last heartbeat on, so the interval is capped whatever the caches' staleness bound is. */
@@ -48,7 +52,7 @@ public final class FollowerSupervisor {
     private final Thread thread = new Thread(this::run, "lockstep-follower-seat");
     private volatile boolean closed;
 
-    // Confined to that thread.
+    // These fields are confined to the supervisor thread.
     private @Nullable Follower follower;
     private long backoffNanos;
     private long retryAtNanos;
@@ -79,9 +83,10 @@ public final class FollowerSupervisor {
     }
 
     /**
-     * Checks the set-up, and follows the log for this cache from now on. Returns the one of that name if it has one already.
+     * Checks the configuration, and follows the log for this cache from now on.
      *
-     * @throws DatabaseException if the set-up is wrong
+     * @return the given cache, or the cache that is already registered under its name
+     * @throws DatabaseException if the configuration is wrong
      */
     public synchronized FollowedCache add(FollowedCache cache) throws SQLException {
         for (FollowedCache existing : caches) {
@@ -104,6 +109,7 @@ public final class FollowerSupervisor {
         try (ChangeLog probeLog = dependencies.logs().newLog(Map.of(cache.name(), cache.rules))) {
             ChangeLog.CheckResult checked =
                     probeLog.check(warning -> log.warn("The cache {} may get few hits: {}", cache.name(), warning));
+            // Reading the gate (the row in lockstep_gate) refreshes primaryServer().
             dependencies.gate().readFresh();
             if (!checked.server().equals(dependencies.gate().primaryServer())) {
                 throw new SQLException("The follower's URL leads to another database (" + checked.server()
@@ -113,7 +119,7 @@ public final class FollowerSupervisor {
             cache.setKeyKinds(
                     Objects.requireNonNull(checked.rules().keyKindsByCache().get(cache.name())));
         } catch (SQLException e) {
-            dependencies.gate().readFresh(); // throws as well if the database has only gone away
+            dependencies.gate().readFresh(); // throws if the cause is a database outage
             if (ChangeLogFactory.isLockTimeout(e)) {
                 throw new SQLTransientException(errorPrefix + "A table is locked for now: " + e.getMessage(), e);
             }
@@ -161,8 +167,13 @@ public final class FollowerSupervisor {
         }
     }
 
+    /**
+     * Runs one round: updates the caches' status, schedules a retry if the follower has ended, and starts or stops the follower according
+     * to the election.
+     */
     private void supervise(List<FollowedCache> currentCaches, long heartbeatIntervalNanos) throws InterruptedException {
         long nowNanos = nanoClock.getAsLong();
+        // The TTL of a cache's proof key shows when any follower last confirmed that it had missed no change.
         for (FollowedCache cache : currentCaches) {
             var unused = dependencies
                     .scripts()
@@ -188,6 +199,7 @@ public final class FollowerSupervisor {
         if (currentCaches.isEmpty() || nowNanos - retryAtNanos < 0) {
             return;
         }
+        // Processes with the same caches and rules compete in the same election.
         String group = Digest.of(currentCaches.stream()
                 .map(FollowedCache::proofKey)
                 .sorted()

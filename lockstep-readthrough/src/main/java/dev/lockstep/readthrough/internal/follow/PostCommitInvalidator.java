@@ -25,7 +25,7 @@ import java.util.stream.Collectors;
  */
 final class PostCommitInvalidator {
 
-    /** So many keys keep a server busy for about a millisecond. */
+    /** A batch of this size keeps a server busy for about a millisecond. */
     private static final int BATCH_SIZE = 2_000;
 
     private static final long RETRY_DELAY_MILLIS = 5;
@@ -83,7 +83,8 @@ final class PostCommitInvalidator {
                 Thread.sleep(RETRY_DELAY_MILLIS);
             }
         }
-        // Wait until older snapshots of the gate have expired in all processes.
+        // Other processes cache the gate for VALIDITY_NANOS. Wait until the slots' current gate entries (their epochs)
+        // are that old, so that no process still trusts earlier ones.
         Long epochsKnownSinceNanos = state.epochsKnownSinceNanos();
         TimeUnit.NANOSECONDS.sleep(
                 epochsKnownSinceNanos == null

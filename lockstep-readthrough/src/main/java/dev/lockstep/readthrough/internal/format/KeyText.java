@@ -50,7 +50,10 @@ public record KeyText(String name, String fingerprint, boolean isNormalized) {
             this(text, name, structure, hasIdentityHash, List.of());
         }
 
-        /** This part if the text shows it as a whole, or else its parts: a toString() may write a list in its own way. */
+        /**
+         * Returns this part if its text occurs in {@code whole}. Otherwise searches its children, since a toString() may format a list in
+         * its own way.
+         */
         Stream<Part> partsVisibleIn(String whole) {
             return whole.contains(text) ? Stream.of(this) : parts.stream().flatMap(part -> part.partsVisibleIn(whole));
         }
@@ -77,7 +80,9 @@ public record KeyText(String name, String fingerprint, boolean isNormalized) {
     }
 
     /**
-     * @param wholeKeyText null if all of this part belongs in the name
+     * Converts a key, or one of its fields or elements, recursively.
+     *
+     * @param wholeKeyText the top-level key's toString(), which shows whether this object contributes to the name; null if it always does
      * @param ancestors the enclosing objects, to detect cycles
      */
     private static Part toPart(@Nullable Object object, @Nullable String wholeKeyText, Set<Object> ancestors) {
@@ -104,13 +109,16 @@ public record KeyText(String name, String fingerprint, boolean isNormalized) {
             return new Part(text, text, lengthPrefixed(text) + epochMillis(date), false);
         }
         boolean defaultToString = isDefaultToString(object, text);
-        // A hashCode() of the class' own gives the same text in every process.
+        // An identity hash differs between processes, unlike an overridden hashCode(). So describe such an object by
+        // its content. If it is not an array and does not appear in the key's text, a placeholder is enough.
         if (defaultToString && object.hashCode() == System.identityHashCode(object)) {
             boolean visible = wholeKeyText == null || wholeKeyText.contains(text);
             return visible || object.getClass().isArray()
                     ? describeByContent(object, text, visible ? null : wholeKeyText, ancestors)
                     : new Part(text, text, "?", false);
         }
+        // Records and containers contribute all their children. Other classes contribute only simple fields, and if
+        // they override toString(), only the fields that it prints.
         boolean includeAllParts = object instanceof Record || ObjectFields.isContainer(object);
         List<Part> parts = new ArrayList<>();
         for (Object child : ObjectFields.parts(object)) {
@@ -136,7 +144,7 @@ public record KeyText(String name, String fingerprint, boolean isNormalized) {
         return date.getTime();
     }
 
-    /** An ordinary class may hold anything, such as entities that load more: only these fields are safe to look at. */
+    /** Whether a field is safe to inspect. Other fields may hold anything, such as entities that load lazily. */
     private static boolean isSimple(@Nullable Object field) {
         return field instanceof String
                 || field instanceof Date
@@ -169,7 +177,7 @@ public record KeyText(String name, String fingerprint, boolean isNormalized) {
 
     private static Part describeSorted(Object object, String text, List<Part> parts) {
         List<Part> sorted = parts.stream().sorted(ORDER).toList();
-        // A loader may go by an order that the caller has chosen.
+        // The loaded value may depend on an explicit order, so the fingerprint preserves it.
         boolean orderMatters = object instanceof LinkedHashSet
                 || object instanceof LinkedHashMap
                 || object instanceof SortedSet

@@ -44,7 +44,7 @@ final class ObjectFields {
         return FIELDS_BY_CLASS.get(type);
     }
 
-    /** What a container holds, or else the values of an object's fields, as far as its module shows them. */
+    /** Returns a container's elements, or else an object's field values. Skips fields that the module system makes inaccessible. */
     static List<@Nullable Object> parts(Object object) {
         List<@Nullable Object> parts = new ArrayList<>();
         if (object instanceof Collection<?> collection) {

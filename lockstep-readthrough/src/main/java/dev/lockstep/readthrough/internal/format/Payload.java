@@ -20,7 +20,10 @@ public final class Payload {
 
     static final String ABSENT = "-";
 
-    /** In the KEY of a stamp, precedes the name of each parent ({@code ParentGenerations}). */
+    /**
+     * Precedes each parent's token in the KEY of a fingerprint. A value stores the current random token of each parent namespace, so that
+     * clearing a parent, which replaces its token, invalidates the value.
+     */
     public static final char PARENT_SEPARATOR = '_';
 
     private Payload() {}
@@ -42,7 +45,8 @@ public final class Payload {
      */
     public static <V> @Nullable V decodeVerified(String payload, String keyFingerprint, ValueCodec<V> codec) {
         V value = decode(payload, codec);
-        // A process that knows no parents of this namespace must not keep replacing the values of one that does.
+        // If this process has no parent namespaces configured, ignore stored parent tokens. Otherwise it would keep
+        // rejecting and replacing the values of processes that have parents configured.
         String fingerprint = keyFingerprint.indexOf(PARENT_SEPARATOR) < 0
                 ? withoutParents(fingerprintIn(payload))
                 : fingerprintIn(payload);
@@ -72,6 +76,7 @@ public final class Payload {
             return fingerprint;
         }
         String stripped = fingerprint.substring(0, parentsStart) + fingerprint.substring(fingerprint.lastIndexOf('.'));
+        // "~.0" has neither a KEY nor a SHAPE, and so equals no fingerprint.
         return stripped.equals("~.0") ? "" : stripped;
     }
 
@@ -101,7 +106,10 @@ public final class Payload {
         return withRefreshId(payload, refreshAtMillis, "");
     }
 
-    /** Marks a value as being refreshed by one reader. If that one does not finish, others may from {@code refreshAtMillis} on. */
+    /**
+     * Marks a value as being refreshed by one reader. If that reader does not finish, other readers may refresh it from
+     * {@code refreshAtMillis} on.
+     */
     public static String withRefreshId(String payload, long refreshAtMillis, String refreshId) {
         String metadata = refreshId + fingerprintIn(payload);
         return "@" + Long.toString(refreshAtMillis, Character.MAX_RADIX) + (metadata.isEmpty() ? "" : ":" + metadata)

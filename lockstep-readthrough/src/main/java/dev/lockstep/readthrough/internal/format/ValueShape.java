@@ -47,9 +47,9 @@ final class ValueShape {
     }
 
     /**
-     * The sum over the classes in a value; 0 if it has none of the application.
+     * Sums the hashes of the distinct classes in a value's object graph; 0 if it contains no application class.
      *
-     * @param value as the codec has made it: the loader's object may be of other classes, or load more when it is looked at
+     * @param value the object decoded by the codec. The loader's original may have other classes, or load lazily when it is inspected
      */
     static long of(Object value) {
         ClassShape outer = SHAPES.get(value.getClass());

@@ -77,7 +77,9 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     private final GateTable table;
     private final NearLeaseRequests leases;
     private final DedicatedConnection dedicatedConnection;
+    /** Combines concurrent reads of the row. A read has no arguments, so the Boolean request is a dummy. */
     private final QueryBatcher<Boolean, GateRow> rowReadBatcher = new QueryBatcher<>(all -> readRow());
+
     private final QueryBatcher<BitSet, BitSet> lockCheckBatcher = new QueryBatcher<>(this::queryFreeLocks);
     private final RedisConflictDetector conflictDetector = new RedisConflictDetector();
     private final Warnings warnings = new Warnings();
@@ -88,7 +90,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     private volatile @Nullable GateSnapshot readerSnapshot;
     /** The state for writers, from any row. That is safe, since an invalid row gets new epoch IDs before any reader uses it. */
     private volatile @Nullable GateSnapshot writerSnapshot;
-    /** Caches the last text parsed for a writer; it stays the same for hours. */
+    /** The row text last parsed for a writer, and its result. The text usually stays the same for hours. */
     private volatile Map.Entry<String, GateState> lastParsed = Map.entry("", GateState.INITIAL);
     /** Set when a writer used another writable server: the database's address may now lead there. */
     private volatile boolean reconnectRequested;
@@ -99,7 +101,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
 
     private volatile long fastPollUntilNanos;
     private volatile long skipLockChecksUntilNanos;
-    private volatile boolean closed;
+    private volatile boolean shutDown;
 
     /**
      * Reads the gate, records the current replication IDs if no process has done so, and starts polling.
@@ -235,7 +237,10 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         }
     }
 
-    /** Records a row for writers. Returns a snapshot of exactly this row, since another thread's read may predate the writer's locks. */
+    /**
+     * Updates the writers' snapshot. Returns a snapshot of exactly the given row rather than the shared snapshot, which another thread may
+     * have read before this writer took its locks.
+     */
     public GateSnapshot updateWriterSnapshot(long version, String text, long queriedAtNanos) throws DatabaseException {
         Map.Entry<String, GateState> parsed = lastParsed;
         if (!parsed.getKey().equals(text)) {
@@ -251,7 +256,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     }
 
     public void requireNotShutDown() throws SQLException {
-        if (closed) {
+        if (shutDown) {
             throw new SQLException("The CachedDatabase is closed");
         }
     }
@@ -280,7 +285,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     }
 
     @Override
-    public BitSet freeLocks(BitSet lockIds) {
+    public BitSet findFreeLocks(BitSet lockIds) {
         try {
             BitSet free = (BitSet) lockIds.clone();
             free.and(runBatched(lockCheckBatcher, lockIds));
@@ -478,6 +483,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     private List<ObservedShard> observeShards() {
         List<ObservedShard> shards = new ArrayList<>();
         Topology topology = redisTopology.get();
+        // unkeptPromises() maps each guarantee that this Redis cannot support to the reason.
         String unsupportedReason = topology.unkeptPromises().get(Promise.DATABASE_CACHE);
         if (unsupportedReason != null) {
             // Replies of such an endpoint carry no replication ID that matches the gate, so none is a hit.
@@ -490,6 +496,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             Node primary = shard.primary();
             ReplicationInfo info = primary == null || !primary.reachable() ? null : primary.info();
             if (info != null && info.role() == Role.PRIMARY) {
+                // "History" is the topology's term for a replication ID.
                 shard.slots()
                         .forEach(slots -> shards.add(
                                 new ObservedShard(slots, info.position().history(), info.parentHistory())));
@@ -500,7 +507,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
 
     private void pollLoop() {
         boolean failed = false;
-        while (!closed) {
+        while (!shutDown) {
             databaseResponsive = false;
             try {
                 if (reconnectRequested) {
@@ -519,7 +526,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
                 }
                 failed = false;
             } catch (SQLException | RuntimeException e) {
-                if (!failed && !closed) {
+                if (!failed && !shutDown) {
                     log.warn("The table lockstep_gate cannot be read, so reads bypass the cache: {}", e.getMessage());
                     pollFaster(); // the pool may have more connections that are dead, or lead to a demoted primary
                 }
@@ -542,7 +549,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
 
     @Override
     public void close() {
-        closed = true;
+        shutDown = true;
         wakeUp.release();
         if (!leases.hasWrittenNone()) {
             try {

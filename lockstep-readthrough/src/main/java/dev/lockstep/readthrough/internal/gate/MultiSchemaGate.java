@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 public final class MultiSchemaGate implements Gate {
 
     private static final long LIST_VALIDITY_NANOS = GateSnapshot.VALIDITY_NANOS / 2;
-    /** An entry is renewed after half of this; the other half is for long transactions, and for clocks that differ. */
+    /** A registration is renewed after half of this time. The other half allows for long transactions and clock skew. */
     private static final long REGISTRATION_TTL_MILLIS = TimeUnit.HOURS.toMillis(2);
 
     private static final Pattern ENTRY = Pattern.compile("((?:[0-9a-f]{2}){1,256})@([0-9]{1,18})");
@@ -77,12 +77,12 @@ public final class MultiSchemaGate implements Gate {
     }
 
     @Override
-    public BitSet freeLocks(BitSet lockIds) {
+    public BitSet findFreeLocks(BitSet lockIds) {
         Set<String> otherSchemas = currentList().otherSchemas;
         if (otherSchemas == null) {
             return new BitSet();
         }
-        BitSet free = delegate.freeLocks(lockIds);
+        BitSet free = delegate.findFreeLocks(lockIds);
         for (String schema : otherSchemas) {
             free.and(freeLocksInSchema(schema, free));
         }
@@ -116,6 +116,7 @@ public final class MultiSchemaGate implements Gate {
         SchemaList last = cachedList;
         long nowNanos = timeAndRandom.nanoClock().getAsLong();
         if (last == null || nowNanos - last.queriedAtNanos >= LIST_VALIDITY_NANOS) {
+            // A closed slot is one that all processes bypass, because a writer could not reach its Redis shard.
             last = delegate.lastKnownState().epochAt(listKey.slot()).isClosed()
                     ? new SchemaList(null, nowNanos, nowNanos)
                     : registerAndFetch(last, nowNanos);
@@ -124,9 +125,11 @@ public final class MultiSchemaGate implements Gate {
         return last;
     }
 
+    /** Reads the list, and adds or renews this process's schema by compare-and-set until the list contains it. */
     private SchemaList registerAndFetch(@Nullable SchemaList before, long queriedAtNanos) {
         Long registeredAtNanos = before == null || before.otherSchemas == null ? null : before.registeredAtNanos;
         EntryReply reply = entries.get(listKey.key()).toCompletableFuture().join();
+        // An empty replication ID means that Redis gave no usable reply.
         while (!reply.replicationId().isEmpty()) {
             long nowMillis = timeAndRandom.wallClockMillis().getAsLong();
             Map<String, Long> expiryMillisBySchema = parse(reply.text(), nowMillis);

@@ -19,6 +19,7 @@ final class NearLeaseRequests {
 
     private final Supplier<String> uniqueIds;
     private final Map<Integer, Integer> requiredMillisByLeaseId = new ConcurrentHashMap<>();
+    /** The revisions that this process has written. Each change of a lease gets a unique revision, which thus identifies its author. */
     private final Set<String> ownRevisions = ConcurrentHashMap.newKeySet();
 
     /** @param uniqueIds supplies IDs that are unique among all processes */

@@ -25,11 +25,16 @@ final class RedisConflictDetector {
     /** The epochs that each assignment was to replace. A retried update finds the same epoch ID, and so counts once. */
     private final Map<Assignment, Set<String>> replacedEpochIds = new HashMap<>();
 
-    /** Counts a change that this process tries. Returns true, once, if the same slots have needed it too often. */
+    /**
+     * Records a gate update that this process attempts. Returns true, only once, when it has assigned the same replication ID to the same
+     * slots {@link #CONFLICT_THRESHOLD} times.
+     */
     boolean recordAndDetectConflict(GateState before, GateState after, Collection<ObservedShard> shards) {
         boolean conflict = false;
         for (SlotEpoch updated : after.epochs()) {
             SlotEpoch old = before.epochAt(updated.firstSlot());
+            // The old replication ID is foreign if no shard of this Redis has it. A closed range has no replication
+            // ID.
             boolean foreign = !old.isClosed()
                     && shards.stream().noneMatch(shard -> shard.replicationId().equals(old.replicationId()));
             if (foreign && !updated.isClosed() && !updated.replicationId().equals(old.replicationId())) {

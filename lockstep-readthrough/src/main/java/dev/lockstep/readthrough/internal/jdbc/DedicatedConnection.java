@@ -21,10 +21,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class DedicatedConnection implements AutoCloseable {
 
-    /** Its statements are short: a server that is silent for this long is gone. */
+    /** The cache's statements are short, so a server that does not reply for this long is considered dead. */
     private static final int NETWORK_TIMEOUT_MILLIS = 3_000;
 
-    /** A driver that fails over by itself may keep a statement for much longer. Other threads do not wait for that. */
+    /** Limits the wait for another thread's statement, which a driver with built-in failover may block far beyond the network timeout. */
     private static final Duration DEFAULT_LOCK_TIMEOUT = Duration.ofMillis(NETWORK_TIMEOUT_MILLIS + 1_000);
 
     public interface Work<T extends @Nullable Object> {
@@ -36,7 +36,9 @@ public final class DedicatedConnection implements AutoCloseable {
     private final ReentrantLock useLock = new ReentrantLock();
     private volatile @Nullable Connection connection;
     private boolean originalAutocommit;
+    /** The network timeout to restore; -1 if there is none to restore. */
     private int originalTimeoutMillis;
+
     private volatile boolean closed;
 
     public DedicatedConnection(DataSource dataSource) {
@@ -63,6 +65,7 @@ public final class DedicatedConnection implements AutoCloseable {
         }
     }
 
+    /** Saves and overrides the connection's settings. Always returns true, which {@link #open} passes on. */
     private boolean prepare(Connection current) throws SQLException {
         originalTimeoutMillis = -1;
         originalAutocommit = current.getAutoCommit();
@@ -71,12 +74,15 @@ public final class DedicatedConnection implements AutoCloseable {
             originalTimeoutMillis = current.getNetworkTimeout();
             current.setNetworkTimeout(Runnable::run, NETWORK_TIMEOUT_MILLIS);
         } catch (SQLFeatureNotSupportedException e) {
-            originalTimeoutMillis = -1; // then the driver's own settings say how long a dead server is waited for
+            originalTimeoutMillis = -1; // the driver's own timeouts apply
         }
         return true;
     }
 
-    /** Runs the work, and gives the connection up after a failure that another connection might not have. */
+    /**
+     * Runs the work under the lock. Aborts the connection if it leads to a replica, and closes it after any failure other than a
+     * {@link DatabaseException}, which a new connection would not fix.
+     */
     public <T extends @Nullable Object> T use(Work<T> work) throws SQLException {
         lock();
         try {

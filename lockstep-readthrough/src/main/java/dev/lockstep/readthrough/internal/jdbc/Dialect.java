@@ -54,7 +54,7 @@ public enum Dialect {
     public static Dialect of(Connection connection) throws SQLException {
         DatabaseMetaData metaData = connection.getMetaData();
         String product = metaData.getDatabaseProductName();
-        // PostgreSQL's driver calls everything PostgreSQL that speaks its protocol.
+        // PostgreSQL's driver reports every wire-compatible database as PostgreSQL, so query the real version.
         return forProduct(
                 product,
                 product.equals(POSTGRESQL.product) ? version(connection) : metaData.getDatabaseProductVersion());
@@ -69,7 +69,7 @@ public enum Dialect {
             throw unsupportedError(product + " " + version);
         }
         for (Dialect dialect : values()) {
-            // MySQL's driver calls MariaDB MySQL, with another version before its own, for the sake of old replicas.
+            // MySQL's driver reports MariaDB as MySQL, and MariaDB prefixes its version with 5.5.5- for old replicas.
             boolean mariadb = product.equals(MARIADB.product) || version.contains(MARIADB.product);
             if (mariadb ? dialect == MARIADB : product.equals(dialect.product)) {
                 dialect.requireMinVersion(version.replaceFirst("^5\\.5\\.5-", ""));
@@ -102,7 +102,7 @@ public enum Dialect {
     String readOnlyExpression() {
         return switch (this) {
             case POSTGRESQL -> "pg_is_in_recovery()";
-            // Some versions answer by a number, others by a word.
+            // Some versions return 0 or 1, others OFF or ON.
             case MYSQL, MARIADB ->
                 "(cast(@@global.read_only as char) not in ('0', 'OFF')"
                         + " or cast(@@global.innodb_read_only as char) not in ('0', 'OFF'))";
@@ -131,7 +131,10 @@ public enum Dialect {
         return this == POSTGRESQL ? "current_setting('default_transaction_read_only') = 'on'" : readOnlyExpression();
     }
 
-    /** An expression in SQL that is true only above READ UNCOMMITTED. Always false where only the driver is asked. */
+    /**
+     * An SQL expression that is true only above READ UNCOMMITTED. It is the constant false for databases where the caller must get the
+     * isolation level from the driver.
+     */
     public String forbidsDirtyReadsExpression(Connection connection) throws SQLException {
         return switch (this) {
             case POSTGRESQL -> "current_setting('transaction_isolation') <> 'read uncommitted'";
@@ -169,7 +172,7 @@ public enum Dialect {
                 : null;
     }
 
-    /** A query for two numbers that grow with each new session: that of this one, and that of the newest so far. */
+    /** A query for two sequence numbers, which grow with each new session: the number of this session, and the highest number so far. */
     public String sessionSequenceQuery() {
         return switch (this) {
             case POSTGRESQL ->
@@ -216,8 +219,8 @@ public enum Dialect {
     }
 
     /**
-     * An expression in SQL that is true if what the current transaction reads now is what everybody would read: it has certainly
-     * written nothing, and has no snapshot of its own. Null if this cannot be told.
+     * An SQL expression that is true if the current transaction sees exactly the latest committed data: it has written nothing, and runs at
+     * READ COMMITTED. Null if the database cannot report that.
      */
     public @Nullable String readsLatestCommittedExpression(DatabaseMetaData metaData) throws SQLException {
         String noWrites = noWritesExpression(metaData);

@@ -29,7 +29,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class GateTable {
 
-    /** Formatted as the near-cache lease of a nonexistent cache, so that legacy processes can parse the row and preserve the tag. */
+    /**
+     * The gate's state also lists per-cache settings (near-cache leases). The tag is formatted as the lease of a nonexistent cache, so that
+     * legacy processes can parse the row and preserve the tag.
+     */
     private static final String SERVER_TAG_PREFIX = " " + NearLease.PREFIX + "9999:";
 
     private static final Pattern SERVER_TAG_PATTERN = Pattern.compile(SERVER_TAG_PREFIX + "([0-9a-z]+):0");
@@ -61,6 +64,7 @@ public final class GateTable {
                 + dialect.serverIdExpression() + ", " + (dialect.isMysql() ? "@@pseudo_thread_id, " : "0, ");
         String from = " from lockstep_gate where id = 1";
         readQuery = columns + "true" + from;
+        // In lockstep_alive, "since" is the first valid gate version. Outside MySQL, "server" holds a format number.
         readWithAliveQuery = columns + "exists (select 1 from lockstep_alive where "
                 + (dialect.isMysql() ? "" : "server in (1, 2) and ") + "since <= version)" + from;
         needsAliveRow = !dialect.isMysql();
@@ -117,7 +121,7 @@ public final class GateTable {
             if (!dialect.isMysql() || !needsAliveRow) {
                 throw e;
             }
-            GateRow row = read(connection, readQuery); // fails as well unless that table was the reason
+            GateRow row = read(connection, readQuery); // throws too unless lockstep_alive was the cause
             ignoreAliveTable(e);
             return row;
         }
@@ -230,7 +234,8 @@ public final class GateTable {
         try {
             boolean changed = write(connection, expected.version(), state, nowExpression);
             if (changed && !expected.isValid() && !dialect.isMysql()) {
-                // Legacy processes accept only format 1. On finding 2 they reset the gate, which reveals them.
+                // Write format 2 if the state assumes that no legacy process runs. A legacy process accepts only
+                // format 1, so it would reset the gate, which removes that assumption.
                 upsertAliveRow(
                         connection,
                         state.contains(NearLease.NO_LEGACY_PROCESSES.serialize()) ? 2 : 1,
@@ -244,6 +249,7 @@ public final class GateTable {
         }
     }
 
+    /** Returns whether the row still had this version. {@code changedExpression} is the SQL for the timestamp column {@code changed}. */
     private boolean write(Connection connection, long version, String state, String changedExpression)
             throws SQLException {
         try (PreparedStatement update =
@@ -256,8 +262,9 @@ public final class GateTable {
     }
 
     /**
-     * Inserts a row whose loss signals the next reset. It has a unique ID and is never updated, since a replica stops at a row that it
-     * already has, or has lost in a restart. Its server is -1, so legacy processes still reset the gate.
+     * Inserts an alive row, whose removal triggers the next reset. It has a unique ID and is never updated, since replication fails on
+     * inserting a duplicate row or updating a row lost in a restart. Its {@code server} is -1, so legacy processes ignore it and still
+     * reset the gate.
      */
     private void insertMysqlAliveRow(Connection connection, String state, long sinceVersion) {
         try (PreparedStatement insert =

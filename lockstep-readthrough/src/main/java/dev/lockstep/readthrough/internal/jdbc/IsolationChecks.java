@@ -30,9 +30,9 @@ public final class IsolationChecks {
     }
 
     /**
-     * Whether the next load on this connection sees exactly what is committed now, and so may be cached. With READ UNCOMMITTED
-     * it may never be committed. In a transaction of a higher isolation (MySQL's default is one) it may be older; a snapshot
-     * does not say when it was taken, so each one counts as old.
+     * Whether the next query on this connection sees exactly the latest committed data, so that its result may be cached. READ UNCOMMITTED
+     * may see data that is never committed. A transaction above READ COMMITTED (as is MySQL's default) reads from a snapshot of unknown
+     * age, which is treated as stale.
      */
     public static boolean readsLatestCommitted(Connection connection) throws SQLException {
         int isolation = connection.getTransactionIsolation();

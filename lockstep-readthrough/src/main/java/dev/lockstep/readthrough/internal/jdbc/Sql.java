@@ -33,7 +33,10 @@ public final class Sql {
         return Objects.requireNonNullElse(connection.getMetaData().getConnection(), connection);
     }
 
-    /** The driver's connection behind a pool's. HikariCP replaces a broken one by an object that cannot even be a key of a map. */
+    /**
+     * Unwraps the driver's connection. Throws if it is closed, since HikariCP replaces a broken connection by a stub that cannot be used as
+     * a map key.
+     */
     public static Connection physicalConnection(Connection connection) throws SQLException {
         Connection physical = connection.unwrap(Connection.class);
         if (physical.isClosed()) {

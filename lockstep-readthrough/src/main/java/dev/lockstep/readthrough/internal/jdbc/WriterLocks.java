@@ -14,20 +14,18 @@ import java.util.zip.CRC32;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The locks in the database that show which keys a writer is changing.
+ * The database locks that show which cache keys a writer is changing.
  *
- * <p>A writer holds the locks of its keys from before it deletes them in Redis until its transaction ends, in whatever way:
- * the database ensures that. A reader that wants to fill a key checks before its load whether the lock is free. If it is,
- * its next statement sees the commits of all writers that deleted the key before. LockOrderIT tests that the databases keep
- * this order.
+ * <p>A writer takes the locks of its keys before it deletes them in Redis, and the database releases them when the transaction ends. Before
+ * a reader loads a value to cache, it checks that the key's lock is free. If so, its next statement sees the commits of all writers that
+ * deleted the key earlier. LockOrderIT tests that the databases keep this order.
  *
- * <p>There are 1,024 locks, chosen by a hash of the key as it is in Redis. Keys that share one cost a fill now and then,
- * nothing else. Writers take shared locks (except in H2, which has none) and so never wait for one another, in whatever
- * order they take them. A reader's check does not wait, except briefly on MariaDB, which may then end it to break a
- * deadlock. {@code LockBudget} limits how many a transaction takes.
+ * <p>There are 1,024 locks, chosen by a hash of the Redis key. A collision only causes a loaded value to go uncached now and then. Writers
+ * take shared locks (except in H2, which has none) and so never wait for one another. A reader's check does not wait, except briefly on
+ * MariaDB, which may abort the check to break a deadlock. {@code LockBudget} limits how many locks a transaction takes.
  *
- * <p>Savepoints: PostgreSQL ends a lock at a rollback to an earlier savepoint. So the locks are taken at the end of the
- * outermost transaction. On H2 in one call, after all changes, or writers may find themselves in a deadlock.
+ * <p>PostgreSQL releases a lock on a rollback to an earlier savepoint, so locks are taken at the end of the outermost transaction. On H2
+ * they must be taken in one call, after all changes, or writers may deadlock.
  */
 public final class WriterLocks {
 
@@ -54,6 +52,7 @@ public final class WriterLocks {
         this.dialect = dialect;
         table = dialect.qualifiedTable(schema, "lockstep_lock");
         String readOnly = dialect.readOnlyExpression();
+        // Result columns of acquireSql: 1 read-only, 2 server ID. Of findFreeSql: 1 a free lock's ID, 2 read-only.
         String selectServer = "select " + readOnly + ", " + dialect.serverIdExpression();
         acquireSql = switch (dialect) {
             case POSTGRESQL -> selectServer;
@@ -148,8 +147,8 @@ public final class WriterLocks {
     }
 
     /**
-     * For readers: those of these locks that no writer holds. One statement, or none. Two concurrent checks may both find a
-     * lock taken.
+     * Returns the subset of these locks that no writer holds, using at most one statement. A check takes each lock briefly, so concurrent
+     * checks may report a free lock as held.
      *
      * @param connection a connection in autocommit
      */
@@ -167,7 +166,7 @@ public final class WriterLocks {
                     return readFreeLockIds(statement);
                 }
             }
-            try (Statement statement = connection.createStatement()) { // a text for each set: not worth preparing
+            try (Statement statement = connection.createStatement()) { // the SQL varies, so it is not prepared
                 statement.execute(findFreeSql.replace(":ids", ids));
                 return readFreeLockIds(statement);
             }

@@ -45,7 +45,7 @@ final class BinlogConnection {
 
     private final Login login;
     private final String user;
-    /** That of the JDBC connection, such as TLSv1.3; empty if it is not encrypted. */
+    /** The TLS version of the JDBC connection, such as TLSv1.3; empty if it is not encrypted. */
     private final String tlsProtocol;
 
     private final long serverId;
@@ -97,7 +97,10 @@ final class BinlogConnection {
         throw failure;
     }
 
-    /** Returns false if it has reached another server. */
+    /**
+     * Starts the reader thread and waits for the first event. Returns false if the host's server ID differs from that of the JDBC
+     * connection.
+     */
     private boolean connect(
             BinaryLogClient client, BinlogEventHandler events, ChangeBuffer buffer, LogResources resources)
             throws SQLException, InterruptedException, ExecutionException, TimeoutException {
@@ -110,6 +113,8 @@ final class BinlogConnection {
         client.setEventDeserializer(events.newDecoder());
         configureTls(client);
         CompletableFuture<Boolean> reachedExpectedServer = new CompletableFuture<>();
+        // A failure before the first event fails this call. A later one goes to the buffer, if the server was the
+        // right one.
         Consumer<Throwable> fail = cause -> {
             if (!reachedExpectedServer.completeExceptionally(cause)
                     && !reachedExpectedServer.isCompletedExceptionally()
@@ -164,7 +169,7 @@ final class BinlogConnection {
         try {
             socket.close();
         } catch (IOException e) {
-            // It is of no use either way.
+            // The socket is abandoned anyway.
         }
     }
 

@@ -132,7 +132,10 @@ final class BinlogEventHandler {
         return tablePattern;
     }
 
-    /** Decodes only the rows that matter, so that other tables cost little, and their types of column do no harm. */
+    /**
+     * Creates a decoder that skips the rows of unrelated tables. That saves work, and avoids failures on column types that the library does
+     * not know.
+     */
     @SuppressWarnings("rawtypes") // as the library has it
     EventDeserializer newDecoder() {
         Map<Long, TableMapEventData> tables = new LRUCache<>(100, 0.75f, 10_000);
@@ -295,6 +298,7 @@ final class BinlogEventHandler {
         }
     }
 
+    /** Handles one changed row. {@code before} is null for an insert, and {@code after} for a delete. */
     private void onRowChanged(long tableId, @Nullable RowImage before, @Nullable RowImage after) {
         MappedTable table = tablesById.get(tableId);
         if (table == null) {
@@ -307,6 +311,8 @@ final class BinlogEventHandler {
                 && token > 0) {
             buffer.addHeartbeat(token);
         }
+        // A key column names the keys to invalidate. A whole-table dependency always clears the cache. The parent of a
+        // foreign key clears it only if the change cascades, since the binlog omits cascaded changes.
         for (MysqlTables.Dependency dependency : table.dependencies) {
             if (dependency instanceof MysqlTables.KeyColumn keyed) {
                 invalidateKeys(table, keyed, before, after);
@@ -347,6 +353,10 @@ final class BinlogEventHandler {
         }
     }
 
+    /**
+     * Formats a column value as a cache key, without trailing spaces. {@code unsignedBits} is the width of an unsigned integer column; 0
+     * for other columns.
+     */
     private static String keyText(Serializable value, int unsignedBits) {
         if (value instanceof byte[] bytes) {
             int length = bytes.length;

@@ -28,7 +28,7 @@ public record ChangeLogFactory(
 
     static final String URL_SETTING_HINT = "see lockstep.follow.url, or CachedDatabase.followAs";
 
-    private static final int MYSQL_LOCK_WAIT_TIMEOUT = 1205;
+    private static final int ER_LOCK_WAIT_TIMEOUT = 1205;
 
     private static final String BINLOG_CLIENT = "com.github.shyiko.mysql.binlog.BinaryLogClient";
 
@@ -59,7 +59,7 @@ public record ChangeLogFactory(
         }
     }
 
-    /** A positive number that no other process has drawn. */
+    /** A random positive number, from a range large enough to treat it as unique among all processes. */
     public long newToken() {
         return 1 + (long) (random.getAsDouble() * (1L << 53));
     }
@@ -87,6 +87,6 @@ public record ChangeLogFactory(
 
     /** Whether a statement timed out waiting for a lock, as during a backup or a migration. */
     public static boolean isLockTimeout(SQLException failure) {
-        return "55P03".equals(failure.getSQLState()) || failure.getErrorCode() == MYSQL_LOCK_WAIT_TIMEOUT;
+        return "55P03".equals(failure.getSQLState()) || failure.getErrorCode() == ER_LOCK_WAIT_TIMEOUT;
     }
 }

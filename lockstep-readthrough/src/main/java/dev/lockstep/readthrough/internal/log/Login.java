@@ -24,8 +24,8 @@ public record Login(
         String url, @Nullable String user, @Nullable String password, Properties driverProperties) {
 
     /**
-     * Takes whatever is null from the DataSource, as far as that exposes it. Call it before each connection, since a password may have
-     * changed.
+     * Builds a login from the given URL, user and password. For each that is null it uses the DataSource's setting, if accessible. Call it
+     * before each connection, since a password may have changed.
      *
      * @param fallback the URL and user from a connection's metadata
      */
@@ -40,7 +40,7 @@ public record Login(
         String address =
                 url != null ? url : nonEmptyOr(invokeFirstGetter(pool, "getJdbcUrl", "getUrl", "getURL"), fallback.url);
         Login login = new Login(String.valueOf(address), null, null, driverProperties);
-        if (user != null) { // drivers prefer what the URL says
+        if (user != null) { // credentials in the URL would override this user
             driverProperties.remove("password");
             return new Login(
                     withoutParameter(withoutParameter(login.url, "user"), "password"),
@@ -71,7 +71,9 @@ public record Login(
         return pool;
     }
 
-    /** JDBC has no way to ask for these, but pools and drivers have such getters. */
+    /**
+     * Returns the first non-null result of these getters, or null. JDBC has no API for a DataSource's settings, so this uses reflection.
+     */
     private static @Nullable Object invokeFirstGetter(Object bean, String... getters) {
         for (String getter : getters) {
             try {

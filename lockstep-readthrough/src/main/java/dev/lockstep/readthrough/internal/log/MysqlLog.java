@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reads cache invalidations from the binlog of MySQL or MariaDB, starting at its current end.
  *
- * <p>A heartbeat writes a positive token to row 2 of {@code lockstep_gate}; reading it back shows that all earlier changes have arrived.
- * Negative tokens serve only as commit barriers.
+ * <p>It uses {@code lockstep_gate}, the caches' state table. A heartbeat writes a positive token to row 2; reading it back from the binlog
+ * shows that all earlier changes have arrived. Negative tokens are written only to wait until earlier commits are visible.
  */
 final class MysqlLog implements ChangeLog {
 
@@ -193,6 +193,7 @@ final class MysqlLog implements ChangeLog {
         SetUpProblems problems = new SetUpProblems();
         connect(login, problems);
         problems.requireNone();
+        // Throws if the server is not the primary.
         ChangeLogFactory.parseGateRow(Row.queryOne(connection(), factory.gateQuery()));
         openBinlog(login);
         tableMetadata.complete(readTableMetadata(new SetUpProblems()));
@@ -234,7 +235,10 @@ final class MysqlLog implements ChangeLog {
         return batch;
     }
 
-    /** Commits become visible in the order of the log. So once a later one has returned, all that the log had are visible. */
+    /**
+     * Waits until all commits read from the binlog are visible to queries. Commits become visible in log order, so it is enough to complete
+     * one more commit.
+     */
     private void awaitEarlierCommits() throws SQLException {
         lastBatchNanos = factory.nanoClock().getAsLong();
         writeToken(-factory.newToken());

@@ -47,17 +47,19 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
     record WholeTable(String cache) implements Dependency {}
 
     /**
-     * A column has the key.
+     * A dependency in which one column holds the cache key.
      *
-     * @param columnCount how many the table has
-     * @param unsignedBits 0 unless it is an unsigned integer, which the log does not tell
+     * @param columnCount the number of columns in the table
+     * @param unsignedBits the width of an unsigned integer column, else 0. The binlog does not record signedness
      */
     record KeyColumn(String cache, int columnIndex, int columnCount, int unsignedBits) implements Dependency {}
 
     /**
-     * A foreign key changes rows of a followed table, which the log leaves out.
+     * A parent table whose changes cascade, by a foreign key, into a table that the cache depends on. The binlog omits the cascaded
+     * changes.
      *
-     * @param cascadingColumns the columns whose update does so
+     * @param onDelete whether deleting a parent row cascades
+     * @param cascadingColumns the indexes of the parent's columns whose update cascades
      */
     record CascadeParent(String cache, boolean onDelete, List<Integer> cascadingColumns) implements Dependency {}
 
@@ -147,6 +149,8 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
 
         private @Nullable Table findTable(Rule rule, SqlIdentifier schemaName, SqlIdentifier name) throws SQLException {
             List<Row> tables = Row.queryAll(connection, TABLES_QUERY, name.text());
+            // Match the schema (column 0), then the table (column 1). False selects MySQL's rules for the case of
+            // names.
             Row schemaRow = Row.findByName(tables, 0, schemaName, false);
             Row tableRow = schemaRow == null
                     ? null
@@ -226,7 +230,10 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
             }
         }
 
-        /** MariaDB's information_schema hides foreign keys from a user who may only read, and its SHOW CREATE TABLE does not. */
+        /**
+         * Adds the tables whose changes cascade into this one. Parses SHOW CREATE TABLE, since MariaDB's information_schema hides foreign
+         * keys from read-only users.
+         */
         private void addParents(Rule rule, Table child) throws SQLException {
             String definition;
             try {

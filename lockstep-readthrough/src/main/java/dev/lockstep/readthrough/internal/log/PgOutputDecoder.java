@@ -48,6 +48,7 @@ final class PgOutputDecoder {
         message.get(); // its replica identity
         List<String> names = new ArrayList<>();
         for (int left = message.getShort(); left > 0; left--) {
+            // Skip the column's flags.
             message.get();
             names.add(readCString(message));
             message.getLong(); // its type
@@ -76,9 +77,10 @@ final class PgOutputDecoder {
     private boolean readKeys(ByteBuffer rows, int keyColumnIndex, PostgresTables.Dependency dependency) {
         boolean hasKey = false;
         while (keyColumnIndex >= 0 && rows.hasRemaining()) {
+            // Skip the tuple type: K or O for the old row, N for the new row.
             rows.get();
             for (int i = 0, count = rows.getShort(); i < count; i++) {
-                byte kind = rows.get(); // text, null, or unchanged and stored out of line
+                byte kind = rows.get(); // t: text, n: null, u: unchanged TOAST value
                 hasKey |= i == keyColumnIndex && kind != 'u';
                 if (kind == 't' && i == keyColumnIndex) {
                     buffer.addKey(dependency.cache(), readLengthPrefixed(rows));
@@ -93,6 +95,7 @@ final class PgOutputDecoder {
 
     private void decodeTruncate(ByteBuffer message) {
         int tableCount = message.getInt();
+        // Skip the option flags.
         message.get();
         for (int i = 0; i < tableCount; i++) {
             dependenciesByOid

@@ -164,14 +164,15 @@ final class PostgresLog implements ChangeLog {
         SetUpProblems problems = new SetUpProblems();
         connect(login, problems);
         problems.requireNone();
-        ChangeLogFactory.parseGateRow(queries().queryOne(factory.gateQuery())); // no slot on a former primary
+        ChangeLogFactory.parseGateRow(queries().queryOne(factory.gateQuery())); // throws unless this is the primary
         PostgresTables tables = PostgresTables.read(queries(), factory.schemas(), rulesByCache, new SetUpProblems());
         catalogFingerprint = tables.fingerprint();
         if (tables.rules().keyKindsByCache().isEmpty()) {
             return tables.rules();
         }
         Connection replication = resources.open(login, REPLICATION_PROPERTIES);
-        // A new slot retains WAL while it waits for open transactions. The reader creates it, so this thread can check.
+        // Creating a slot blocks on open transactions, and retains WAL meanwhile. The reader thread creates it, so
+        // that this thread can enforce the WAL limit.
         LogResources.startReader(() -> readLoop(replication, new PgOutputDecoder(tables.dependenciesByOid(), buffer)));
         await(() -> streaming, SLOT_TIMEOUT_NANOS);
         // A commit from before the slot may still be invisible.
@@ -200,7 +201,8 @@ final class PostgresLog implements ChangeLog {
 
     private PGReplicationStream openStream(Connection replication) throws SQLException {
         requireWalSender(replication);
-        // So the server drops the slot of a process that is frozen, or has died while its slot waits for a transaction.
+        // These timeouts make the server drop the slot if this process freezes, or dies while the slot is being
+        // created.
         for (String setting : List.of(
                 "wal_sender_timeout = '10s'",
                 "idle_session_timeout = '10s'",
@@ -233,7 +235,7 @@ final class PostgresLog implements ChangeLog {
                 .withSlotOption("publication_names", PostgresTables.PUBLICATION)
                 .withSlotOption("messages", true)
                 .withStatusInterval(
-                        0, TimeUnit.SECONDS); // any other works by socket timeouts, which can break the stream
+                        0, TimeUnit.SECONDS); // other intervals use socket timeouts, which can break the stream
         try {
             builder.withAutomaticFlush(false);
         } catch (NoSuchMethodError e) {
@@ -249,8 +251,9 @@ final class PostgresLog implements ChangeLog {
             PGReplicationStream stream = openStream(replication);
             streaming = true;
             for (ByteBuffer message = stream.read(); message != null; message = stream.read()) {
-                // Confirming an LSN frees WAL. Confirm only at heartbeats: each follows a check that the follower is
-                // no synchronous standby, so this releases no commit that waits for one.
+                // decode() returns true for a heartbeat. Only then is the LSN confirmed, which frees WAL. Each
+                // heartbeat follows a check that the follower is not a synchronous standby, so the confirmation cannot
+                // release a commit that waits for a real standby.
                 if (decoder.decode(message)) {
                     stream.setFlushedLSN(stream.getLastReceiveLSN());
                     stream.forceUpdateStatus();
@@ -314,6 +317,7 @@ final class PostgresLog implements ChangeLog {
     }
 
     private boolean areVisible(Set<Integer> transactions) throws SQLException {
+        // A snapshot has the form xmin:xmax:activeXid,activeXid,...
         String[] snapshot =
                 queries().queryOne("select pg_current_snapshot()::text").text(0).split("[:,]", 0);
         int xmax = (int) Long.parseLong(snapshot[1]); // the log has only the lower 32 bits

@@ -114,7 +114,11 @@ record PostgresTables(
             "text", KeyKind.TEXT,
             "character varying", KeyKind.TEXT);
 
-    /** @param problems receives those of all caches */
+    /**
+     * Resolves all rules against the catalog.
+     *
+     * @param problems receives the configuration problems of all caches
+     */
     static PostgresTables read(
             PostgresQueries queries, List<String> schemas, Map<String, List<Rule>> rulesByCache, SetUpProblems problems)
             throws SQLException {
@@ -198,6 +202,7 @@ record PostgresTables(
                 dependenciesByOid
                         .computeIfAbsent((int) Long.parseLong(table.text(0)), any -> new ArrayList<>())
                         .add(new Dependency(cache, table.text(1), column));
+                // Collect the tables that hold rows (not partitioned parents) and can be published, but are not.
                 if (!table.text(2).equals("pp")
                         && checkTable(rule, table, column)
                         && table.text(3).isEmpty()) {
@@ -205,8 +210,8 @@ record PostgresTables(
                 }
             }
             if (!unpublished.isEmpty() && publicationOptionsValid) {
-                // Later partitions are published with their parent. Without its primary key, their updates would then
-                // fail.
+                // Publishing a partitioned parent also publishes future partitions. Advise that only if the parent has
+                // a primary key, since updates fail on a published partition without a replica identity.
                 Row root = tree.get(0);
                 boolean publishRoot = root.text(2).equals("pp")
                         && !queries.queryAll(
@@ -269,7 +274,10 @@ record PostgresTables(
             return column.text(0);
         }
 
-        /** Returns whether the table may be published, once the SQL that is printed before has run. */
+        /**
+         * Checks a row of TABLE_TREE_QUERY, and reports its problems. Returns whether the table can be published safely once the suggested
+         * SQL has run.
+         */
         private boolean checkTable(Rule rule, Row table, @Nullable String column) throws SQLException {
             String name = table.text(1);
             if (!table.text(2).equals("rp")) {
@@ -307,6 +315,7 @@ record PostgresTables(
             return true;
         }
 
+        /** Suggests a unique index as the replica identity. Returns false if the table's columns allow none. */
         private boolean adviseIndex(Rule rule, Row table, @Nullable String column, String requirement)
                 throws SQLException {
             List<Row> index = queries.queryAll(IDENTITY_INDEX_QUERY, table.text(0), Objects.toString(column, ""));

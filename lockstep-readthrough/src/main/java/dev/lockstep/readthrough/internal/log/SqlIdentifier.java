@@ -22,9 +22,10 @@ public record SqlIdentifier(String text, boolean quoted) {
     }
 
     /**
-     * The one of the database's names that is meant; null if there is none, or several fit.
+     * Returns the catalog name that this identifier refers to; null if there is no match, or it is ambiguous. An exact match wins over a
+     * case-insensitive one.
      *
-     * @param likePostgresql whether a name without quotes stands for lower case, and one with quotes only for itself
+     * @param likePostgresql whether an unquoted identifier prefers lower case, and a quoted identifier must match exactly
      */
     @Nullable
     String resolveAmong(Collection<String> names, boolean likePostgresql) {

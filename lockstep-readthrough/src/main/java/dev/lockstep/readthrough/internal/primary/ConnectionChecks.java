@@ -13,11 +13,12 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether a value read on an application connection may be cached. It must be committed, and no older than the cache lookup's check
- * for concurrent writers. If that is uncertain, it is not cached.
+ * Decides whether a value read on an application connection may be cached. The value must be committed, and must have been read after the
+ * cache lookup checked for concurrent writers. If that is uncertain, it is not cached.
  *
- * <p>With never-older caches, the primary is the server on which this process reads the gate (the row in {@code lockstep_gate}). Without
- * them there is no gate, and any writable server counts as primary.
+ * <p><em>Never-older</em> caches, which must not return a value older than the last commit, poll the <em>gate</em>, a row in
+ * {@code lockstep_gate}. The server that returns this row is taken as the primary. <em>Soon-equal</em> (eventually consistent) caches have
+ * no gate, so for them any writable server counts as a primary.
  */
 public final class ConnectionChecks {
 

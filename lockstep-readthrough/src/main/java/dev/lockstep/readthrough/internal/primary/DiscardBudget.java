@@ -14,10 +14,10 @@ import java.util.Map;
  */
 final class DiscardBudget {
 
-    /** More than one, since an address may lead to several servers by turns. */
+    /** Allows several new connections, since an address may rotate among servers. */
     private static final int MAX_NEW_CONNECTIONS = 8;
 
-    /** More than pools have. Behind a proxy, no connection may look new. */
+    /** An overall limit, above usual pool sizes, since behind a proxy every session may appear old. */
     private static final int MAX_CONNECTIONS = 512;
 
     private final Dialect dialect;
@@ -32,7 +32,7 @@ final class DiscardBudget {
         this.dialect = dialect;
     }
 
-    /** Counts a connection to a wrong server, and returns whether enough new ones have led to such servers. */
+    /** Counts a connection to a wrong server, and returns whether either limit is reached. */
     boolean countAndCheckExhausted(String server, Connection connection) {
         if (isNew(server, connection)) {
             newConnectionCount++;

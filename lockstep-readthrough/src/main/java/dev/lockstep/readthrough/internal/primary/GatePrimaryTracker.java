@@ -20,12 +20,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks the database primary for never-older caches. It is the server on which the cache's dedicated connection reads the gate, the
- * versioned row in {@code lockstep_gate}.
+ * Tracks the database primary for never-older caches, which must not return a value older than the last commit. The primary is the server
+ * on which the cache's dedicated connection reads the <em>gate</em>, the versioned row in {@code lockstep_gate}.
  *
- * <p>That connection may still lead to a former primary that accepts writes. The row reveals this in two ways: it carries another server's
- * tag (a hash of identity and start time), so it arrived by replication; or another server has a later version. The connection is then
- * replaced until it leads elsewhere. If new connections keep leading to that server, it has become the primary again.
+ * <p>That connection may still lead to a former primary that accepts writes. There are two signs of this. The row may carry another
+ * server's tag (a hash of identity and start time), which means that it arrived by replication. Or another server may have a later version
+ * of the row. The connection is then replaced until it leads elsewhere. If new connections keep leading to the same server, that server is
+ * accepted as the primary again.
  */
 public final class GatePrimaryTracker extends PrimaryTracker {
 
@@ -42,8 +43,11 @@ public final class GatePrimaryTracker extends PrimaryTracker {
     /** The tags of servers that have been the primary, and have not been seen to refuse writes since. */
     private final Map<String, String> tagByServer = new ConcurrentHashMap<>();
 
-    /** Each may depose the primary only once: it may be an unrelated database with a gate of its own. */
-    private final Set<String> pastChallengers = ConcurrentHashMap.newKeySet();
+    /**
+     * The servers that {@link #tryAcceptSuccessor} has accepted. A server is accepted only once, since it may be an unrelated database with
+     * its own gate.
+     */
+    private final Set<String> acceptedSuccessors = ConcurrentHashMap.newKeySet();
 
     private volatile String primaryServer = "";
     private volatile RowVersion latestRow = new RowVersion("", -1);
@@ -79,6 +83,8 @@ public final class GatePrimaryTracker extends PrimaryTracker {
         String rowServer = table.server();
         RowVersion previousRow = latestRow;
         boolean superseded = !previousRow.server.equals(rowServer) && previousRow.version >= row.version();
+        // This server was the primary and has not restarted, but another server has written the gate since. Reject the
+        // connection, until the budget for reconnects is exhausted.
         if (table.serverTag().equals(tagByServer.get(rowServer)) && (superseded || table.wasWrittenElsewhere())) {
             if (!discardBudget.countAndCheckExhausted(rowServer, connection)) {
                 if (rowServer.equals(primaryServer)) {
@@ -154,7 +160,9 @@ public final class GatePrimaryTracker extends PrimaryTracker {
     @Override
     boolean tryAcceptSuccessor(Connection connection, String server) {
         try {
-            long version = pastChallengers.contains(server) ? -1 : table.versionIfWrittenBy(connection, schema, server);
+            // The version is -1 if the server was accepted before, or did not write its gate row itself.
+            long version =
+                    acceptedSuccessors.contains(server) ? -1 : table.versionIfWrittenBy(connection, schema, server);
             synchronized (this) {
                 if (version < 0 || version < latestRow.version) {
                     return false;
@@ -165,7 +173,7 @@ public final class GatePrimaryTracker extends PrimaryTracker {
             return false;
         }
         isPrimaryAvailable(); // rereads the gate, which deposes the current primary
-        pastChallengers.add(server);
+        acceptedSuccessors.add(server);
         return true;
     }
 
@@ -179,7 +187,10 @@ public final class GatePrimaryTracker extends PrimaryTracker {
         return true;
     }
 
-    /** Writers on a new primary wait for this long before their first commit. */
+    /**
+     * Whether the gate was read within VALIDITY_NANOS. Writers on a new primary wait that long before their first commit, so no commit can
+     * have been missed.
+     */
     @Override
     boolean isCurrent() {
         return !primaryServer.isEmpty() && nanoClock.getAsLong() - lastReadNanos < GateSnapshot.VALIDITY_NANOS;

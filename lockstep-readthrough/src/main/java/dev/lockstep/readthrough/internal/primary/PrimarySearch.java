@@ -17,13 +17,14 @@ public final class PrimarySearch {
         NO_FORMER_PRIMARY,
         /** Also discards connections to replicas, unless an earlier search showed that the application intends to use them. */
         NO_UNWANTED_REPLICA,
+        /** Discards connections to all replicas and former primaries. */
         NO_REPLICA
     }
 
     /** The searches that have failed since the primary last changed, by the server at which they ended. Thread-safe. */
     public static final class Failures {
 
-        /** A switchover is over by then. Until then every load searches. */
+        /** After the first failure, searches are retried without backoff for this long, which is enough for a switchover. */
         private static final long NO_BACKOFF_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(10);
 
         private static final long MAX_BACKOFF_NANOS = TimeUnit.SECONDS.toNanos(30);
@@ -53,6 +54,10 @@ public final class PrimarySearch {
             return failure != null && failure.intended && failure.primaryChangeCount == tracker.changeCount();
         }
 
+        /**
+         * Whether the backoff has passed. It is a quarter of the time for which searches have kept failing beyond the initial period, up to
+         * the maximum.
+         */
         private boolean isRetryDue(String server) {
             Failure failure = failureByServer.get(server);
             return failure == null
@@ -64,7 +69,10 @@ public final class PrimarySearch {
         }
     }
 
-    /** Behind a pooler no connection looks new. So a search also ends after this time, once it has made the minimum of attempts. */
+    /**
+     * The {@link DiscardBudget} ends a search once several newly opened sessions have led to a wrong server. A pooler reuses old sessions,
+     * so a search also ends after this time and {@link #MIN_ATTEMPTS}.
+     */
     private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private static final int MIN_ATTEMPTS = 16;
@@ -107,7 +115,7 @@ public final class PrimarySearch {
                 failures.add(origin.server(), primaryChangeCount, intended);
                 return false;
             }
-            // The address may have moved after those connections were opened.
+            // The primary changed during the search, so start again with a new budget.
             discardBudget = new DiscardBudget(failures.tracker.dialect);
             primaryChangeCount = failures.tracker.changeCount();
         }
@@ -115,7 +123,7 @@ public final class PrimarySearch {
         if (attempts++ == 0) {
             startNanos = nowNanos;
         } else if (attempts > MIN_ATTEMPTS && nowNanos - startNanos > TIMEOUT_NANOS) {
-            // A large pool may still have old connections, so this does not show that a former primary is wanted.
+            // A large pool may still hold old connections, so a timeout never marks a former primary as intended.
             failed = true;
             failures.add(
                     origin.server(),

@@ -11,7 +11,10 @@ import java.util.function.LongSupplier;
 /** Tracks which database server is the primary, and which ones were before, so that values read from other servers are not cached. */
 public abstract sealed class PrimaryTracker permits GatePrimaryTracker, WritablePrimaryTracker {
 
-    /** Twice as long as HikariCP keeps a connection by default. */
+    /**
+     * How long pooled connections are assumed to lead to a replica after a sign of one. Twice HikariCP's default maximum connection
+     * lifetime.
+     */
     private static final long REPLICA_SUSPICION_NANOS = TimeUnit.HOURS.toNanos(1);
 
     final Dialect dialect;
@@ -35,7 +38,9 @@ public abstract sealed class PrimaryTracker permits GatePrimaryTracker, Writable
     /** Whether a primary is available now. May query the database. */
     public abstract boolean isPrimaryAvailable();
 
-    /** Whether the tracker is recent enough for {@link #changeCount} to include every switchover after which anybody has committed. */
+    /**
+     * Whether the tracker is up to date: no transaction can have committed on a new primary that {@link #changeCount} does not reflect yet.
+     */
     abstract boolean isCurrent();
 
     /** Whether a server may be demoted and promoted again without any {@linkplain #changeCount change}. */
@@ -60,7 +65,7 @@ public abstract sealed class PrimaryTracker permits GatePrimaryTracker, Writable
     final void onPrimaryChanged() {
         changeCount.incrementAndGet();
         if (dialect.isMysql()) {
-            suspectReplicaConnections(); // its former primary keeps its connections
+            suspectReplicaConnections(); // a demoted MySQL server keeps its connections open
         }
     }
 

@@ -30,7 +30,9 @@ public final class PrimaryVerifier {
 
     public final PrimaryTracker tracker;
     public final PrimarySearch.Failures failedSearches;
+    /** The start of a status query that a proxy routes like a plain read. The isolation expression is appended to it. */
     private final String readRouteQuery;
+    /** A status query that a proxy routes like a write. If the two queries name different servers, a proxy splits reads from writes. */
     private final String writeRouteQuery;
 
     /** The complete read queries by their isolation expression, which may differ between the servers of one pool. */
@@ -51,7 +53,10 @@ public final class PrimaryVerifier {
         readRouteQuery = "select " + dialect.serverIdExpression() + ", " + dialect.mayRefuseWritesExpression() + ", ";
     }
 
-    /** Looks for a proxy that chooses a server for each statement, before a load can pass its check by luck. */
+    /**
+     * Probes for a proxy that routes each statement separately, and returns whether one is known. Behind such a proxy, a load's check could
+     * reach the primary while the load itself reaches a replica.
+     */
     public boolean detectReadWriteSplit(Connection connection) throws SQLException {
         String writeServer = queryStatus(connection, writeRouteQuery).server;
         for (int i = 0; i < PROBE_COUNT && !readWriteSplit; i++) {
@@ -85,6 +90,8 @@ public final class PrimaryVerifier {
         if (isPrimary(readRoute)) {
             return new ReadOrigin(ReadOrigin.Kind.PRIMARY, readRoute.server);
         }
+        // Reads do not reach the known primary. If writes reach the same server, no proxy splits them, so undo the
+        // pinning.
         ReadOrigin pinned = pinToPrimary(connection);
         if (pinned.server().equals(readRoute.server)) {
             connection.rollback();

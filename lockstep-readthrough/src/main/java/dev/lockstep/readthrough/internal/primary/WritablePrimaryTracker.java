@@ -8,8 +8,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks the database primary for soon-equal caches. They keep no state in the database, so any server that accepts writes counts as a
- * primary. Galera has several.
+ * Tracks the database primary for soon-equal (eventually consistent) caches. They keep no state in the database, so any server that accepts
+ * writes counts as a primary. A Galera cluster has several primaries.
  */
 public final class WritablePrimaryTracker extends PrimaryTracker {
 
@@ -42,7 +42,7 @@ public final class WritablePrimaryTracker extends PrimaryTracker {
         boolean isSuccessor = !first && !writableServers.contains(server);
         if (isSuccessor) {
             formerPrimaries.remove(server);
-            onPrimaryChanged(); // first, so that no other thread finds the server known and the count unchanged
+            onPrimaryChanged(); // before add(), so that a known server implies the new count
         }
         if (writableServers.add(server)) {
             log.debug("The database server {} accepts writes", server);

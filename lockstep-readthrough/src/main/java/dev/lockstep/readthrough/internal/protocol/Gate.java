@@ -11,17 +11,26 @@ import org.jspecify.annotations.Nullable;
  */
 public interface Gate {
 
-    /** Which entries in Redis are valid now; null if the database does not answer. */
+    /**
+     * Returns the state that determines which Redis entries are valid. Returns null if the database does not answer, or if the row is
+     * invalid: not yet written, or not yet reset after a database crash or failover. Readers must then bypass Redis.
+     */
     @Nullable
     GateState currentState();
 
-    /** Returns those of the locks that no writer holds; none if the check fails. */
-    BitSet freeLocks(BitSet lockIds);
+    /** Returns the subset of these locks that no writer holds; an empty set if the check fails. */
+    BitSet findFreeLocks(BitSet lockIds);
 
-    /** Whether all writers delay their commits long enough for a near cache that may serve a deleted key for {@code leaseNanos}. */
+    /**
+     * Whether all writers delay their commits long enough for a near (in-process) cache that may serve a deleted key for
+     * {@code leaseNanos}. {@code leaseId} identifies the cache.
+     */
     boolean allowsNearHits(int leaseId, long leaseNanos);
 
-    /** Publishes where this process's writers take their locks. Returns the nanoseconds until all readers know it. */
+    /**
+     * Publishes which schema's lock table this process's writers use. Returns the nanoseconds until all readers know it; zero or less if no
+     * wait is needed.
+     */
     default long publishLockLocation() {
         return 0;
     }

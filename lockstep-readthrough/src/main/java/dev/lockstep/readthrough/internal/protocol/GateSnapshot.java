@@ -8,16 +8,17 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * This process's last read of the gate, the database row that holds the epoch ID that valid Redis entries carry, per slot range. Times are
- * from the process's monotonic clock.
+ * This process's last read of the <em>gate</em>, a database row. For each Redis slot range, the gate holds the random <em>epoch ID</em>
+ * that valid entries carry, or marks the range as <em>closed</em> (caching is disabled). For each cache, it may hold a <em>lease</em>: how
+ * long near (in-process) caches may serve a deleted key. Each change of a lease has a unique revision.
  *
  * <p>A snapshot is trusted for {@link #VALIDITY_NANOS}, counted from before its query. So once a process has known an epoch for that long,
- * no process still trusts an older one. Writers wait for this before they commit.
+ * no process still trusts an older epoch. Writers wait for this before they commit. Times are from the process's monotonic clock.
  *
  * @param version the row's version
  * @param queriedAtNanos the time just before the query
- * @param firstSeenNanosById when this process first read each epoch ID and lease revision. An epoch that directly follows closed slots
- *     (where caching was disabled) inherits their time
+ * @param firstSeenNanosById when this process first read each epoch ID and lease revision. An epoch that reopens closed slots inherits the
+ *     time at which they were first seen closed
  */
 public record GateSnapshot(GateState state, long version, long queriedAtNanos, Map<String, Long> firstSeenNanosById) {
 
@@ -48,7 +49,9 @@ public record GateSnapshot(GateState state, long version, long queriedAtNanos, M
         if (newState.equals(state)) {
             return new GateSnapshot(state, newVersion, newQueriedAtNanos, firstSeenNanosById);
         }
-        // A state that this process has missed may have been open, and others may still trust it.
+        // A known epoch keeps its time, and a new epoch gets the time of the reply. An epoch that reopens closed slots
+        // inherits their time, but only if no version was skipped: a skipped version may have opened the slots, and
+        // other processes may still trust it.
         boolean isNextVersion = newVersion == version + 1;
         Map<String, Long> firstSeenNanos = new HashMap<>();
         for (int i = 0; i < newState.epochs().size(); i++) {
@@ -57,6 +60,7 @@ public record GateSnapshot(GateState state, long version, long queriedAtNanos, M
             long sinceNanos = previousNanos != null
                     ? previousNanos
                     : isNextVersion ? closedSinceNanos(newState.range(i), repliedAtNanos) : repliedAtNanos;
+            // Ranges may share an epoch ID; keep the latest time.
             firstSeenNanos.merge(epochId, sinceNanos, (one, other) -> one - other > 0 ? one : other);
         }
         for (NearLease lease : newState.leases()) {

@@ -146,7 +146,7 @@ public record GateState(List<SlotEpoch> epochs, List<NearLease> leases) {
         return new GateState(renewed.epochs);
     }
 
-    /** The near-cache lease of a cache; null if it never had one. */
+    /** The near-cache lease of a cache; null if none was ever set, or if {@link #withNewEpoch} has dropped it. */
     @Nullable
     NearLease lease(int leaseId) {
         for (NearLease lease : leases) {
@@ -158,8 +158,8 @@ public record GateState(List<SlotEpoch> epochs, List<NearLease> leases) {
     }
 
     /**
-     * Whether keys whose Redis name differs from their {@code toString()} may be cached. Writers of Lockstep's first release would miss
-     * them.
+     * Whether keys whose Redis name differs from their {@code toString()} may be cached. Writers of Lockstep's first release would not
+     * delete them, so this requires a flag, stored as a special lease, that no such process is running.
      */
     public boolean allowsNormalizedKeys() {
         return leases.contains(NearLease.NO_LEGACY_PROCESSES);

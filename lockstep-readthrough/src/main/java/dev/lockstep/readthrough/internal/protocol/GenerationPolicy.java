@@ -24,7 +24,10 @@ public record GenerationPolicy(String prefix, long ttlMillis) {
     /** Unambiguous, since unique IDs have no capital letters. */
     private static final Pattern FOLLOWED_TOKEN = Pattern.compile("L([0-9a-z]{1,8})[RF].*");
 
-    /** Subtracts the time for which a process may still use an expired token from memory or from its near cache. */
+    /**
+     * The policy for a cache that follows the change log. The TTL is the maximum staleness, minus the time for which a process may still
+     * use an expired token from memory.
+     */
     public static GenerationPolicy forStalenessBound(Duration bound) {
         long ttlMillis = bound.minus(NearLease.MAX_DURATION).toMillis();
         return new GenerationPolicy("L" + Long.toString(ttlMillis, Character.MAX_RADIX), ttlMillis);

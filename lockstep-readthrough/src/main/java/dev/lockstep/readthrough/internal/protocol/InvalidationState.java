@@ -82,6 +82,7 @@ public record InvalidationState(
             if (epoch.isClosed()
                     || epoch.hasReplicationId(replicationIdBySlot.getOrDefault(slot, ""))
                     || !epoch.epochId().equals(before.epochAt(slot).epochId())) {
+                // The slot is done. The final wait counts from the most recently seen epoch of any slot.
                 long knownSinceNanos = snapshot.knownSinceNanos(epoch);
                 latestNanos =
                         latestNanos == null || knownSinceNanos - latestNanos > 0 ? (Long) knownSinceNanos : latestNanos;

@@ -6,19 +6,18 @@ import java.time.Duration;
  * How long the near (in-process) caches of one cache may still serve a key after its deletion in Redis. A writer waits this long between
  * the deletion and its commit.
  *
- * <p>Processes may have different settings, so the lease is stored in the gate, a database row that all of them poll. Their copies may be
- * {@link GateSnapshot#VALIDITY_NANOS} old, so after each change:
+ * <p>Processes may have different settings, so the lease is stored in the gate, a database row that all of them poll. A process may see a
+ * change up to one <em>validity period</em> ({@link GateSnapshot#VALIDITY_NANOS}) late. So after a process first sees a new revision:
  *
  * <ul>
- *   <li>A near cache serves nothing until its process has known the revision for that time plus the lease. Any writer that was unaware of
- *       it then deleted its key a whole lease ago, and the invalidation has arrived.
- *   <li>A writer that has known the revision for less than that time waits for {@link #MAX_DURATION}, since another process may still use
- *       the previous lease.
+ *   <li>Its near cache serves nothing for one validity period plus the lease. By then, the deletions of writers that did not know the
+ *       revision have reached the near cache.
+ *   <li>For one validity period its writers wait for {@link #MAX_DURATION}, since another process may still use the previous lease.
  * </ul>
  *
  * @param leaseId a hash of the cache's name; caches that collide share a lease
  * @param revision a random ID that is new with each change
- * @param millis 0 if no process has a near cache any more
+ * @param millis the length of the lease; 0 if no process has a near cache any more
  */
 public record NearLease(int leaseId, String revision, int millis) {
 
@@ -27,8 +26,9 @@ public record NearLease(int leaseId, String revision, int millis) {
     public static final String PREFIX = "near";
 
     /**
-     * A flag stored as a lease: while it is present, no process of Lockstep's first release uses the gate, so keys that such a process
-     * names differently may be cached. Such a process removes all leases when it starts on these tables.
+     * A flag, stored as the lease of a nonexistent cache, that no legacy process (one that runs Lockstep's first release) uses the gate.
+     * While it is set, keys that legacy processes name differently may be cached. A legacy process removes all leases, and thus the flag,
+     * when it starts.
      */
     public static final NearLease NO_LEGACY_PROCESSES = new NearLease(9998, "2", 0);
 

@@ -5,8 +5,9 @@ import java.util.BitSet;
 import java.util.List;
 
 /**
- * The no-op {@link Gate} of {@link Agreement#SOON_EQUAL} caches: it trusts every Redis primary, even after a failover, and reports all
- * writer locks as free. So it needs nothing in the database.
+ * The no-op {@link Gate} of {@link Agreement#SOON_EQUAL} (eventually consistent) caches. A real gate queries the database to reject Redis
+ * entries from before a failover, and to detect concurrent writers by their locks. This one trusts every Redis primary and reports all
+ * locks as free, so it needs nothing in the database.
  */
 public enum OpenGate implements Gate {
     INSTANCE;
@@ -15,8 +16,8 @@ public enum OpenGate implements Gate {
     public static final String ANY_REPLICATION_ID = "any";
 
     /**
-     * One constant epoch for all slots. The flag allows all keys to be cached, since {@link LegacyKeyGuard} handles writers of Lockstep's
-     * first release.
+     * All slots have the constant epoch ID "soon", so entries stay valid across failovers. NO_LEGACY_PROCESSES allows caching keys that
+     * Lockstep's first release names differently; {@link LegacyKeyGuard} detects that release's deletions instead.
      */
     private static final GateState STATE = new GateState(
             List.of(new GateState.SlotEpoch(0, "soon", ANY_REPLICATION_ID)), List.of(NearLease.NO_LEGACY_PROCESSES));
@@ -27,7 +28,7 @@ public enum OpenGate implements Gate {
     }
 
     @Override
-    public BitSet freeLocks(BitSet lockIds) {
+    public BitSet findFreeLocks(BitSet lockIds) {
         return lockIds;
     }
 

@@ -74,9 +74,9 @@ public record ReadState(
         CLAIM_INVALID_ENTRY,
         /** Write this read's ID into the value by compare-and-set, keeping its TTL. */
         MARK_REFRESH,
-        /** Check, in a separate database transaction, that no writer holds the lock of the key or of the cache. */
+        /** Check, on the cache's dedicated connection in autocommit, that no writer holds the lock of the key or of the cache. */
         CHECK_LOCKS,
-        /** Load in a transaction that begins now and writes nothing. If that fails, remove the claim. */
+        /** Load the value without writing, in autocommit or from a snapshot that begins now. If that fails, remove the claim. */
         LOAD,
         /**
          * Store the value by compare-and-set, which fails if a writer has deleted the key meanwhile. Nobody needs to wait for the reply.

@@ -42,7 +42,7 @@ final class ActiveClaims {
         scheduleRenewal();
     }
 
-    /** Ends a claim: its value is on the way to Redis, or will not come. */
+    /** Stops renewing a claim and wakes its waiters, because the loaded value was sent to Redis or the load was abandoned. */
     void end(String key, String text) {
         Claim claim = claimsByKey.get(key);
         if (claim != null && claim.text.equals(text) && claimsByKey.remove(key, claim)) {

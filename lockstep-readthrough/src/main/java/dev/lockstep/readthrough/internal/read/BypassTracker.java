@@ -78,6 +78,7 @@ final class BypassTracker {
     boolean recordRead(String key, long readStartNanos, long nowNanos, boolean missed, long loadNanos) {
         KeyWindow window = windows.get(bucketOf(key));
         if (window == null || window.isExpired(nowNanos) || !window.key.equals(key)) {
+            // Only a miss starts a window, and it does not displace the live window of another frequently missed key.
             if (!missed || (window != null && !window.isExpired(nowNanos) && window.isHot())) {
                 return false;
             }
@@ -87,6 +88,7 @@ final class BypassTracker {
         if (nowNanos - window.startNanos < 0 || !window.recordRead(readStartNanos, nowNanos, missed, loadNanos)) {
             return false;
         }
+        // Consecutive bypasses double in length, within the limits.
         startBypass(key, nowNanos, Math.min(Math.max(MIN_BYPASS_NANOS, 2 * window.bypassNanos), MAX_BYPASS_NANOS));
         return true;
     }

@@ -16,14 +16,16 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets a soon-equal cache notice invalidations by legacy writers, which run Lockstep's first release.
+ * Lets a soon-equal (eventually consistent) cache notice invalidations by legacy writers, which run Lockstep's first release.
  *
  * <p>Some keys, such as sets, are stored under a normalized name. A legacy writer deletes only the key's plain {@code toString()}, and a
  * soon-equal cache cannot tell whether such a writer is running. So readers keep a <em>guard key</em> under the plain name, and use the
  * value only while the guard exists.
  *
  * <p>A reader that finds no guard sets a claim (a unique placeholder) there, deletes the value, and then turns its claim into the guard. If
- * a writer's deletion preceded the claim, the stale value is now gone. If it comes later, it removes the claim or the guard.
+ * a writer's deletion preceded the claim, the stale value is now gone. A later deletion removes the claim or the guard.
+ *
+ * <p>An empty replication ID in a reply means that the Redis command failed.
  */
 public final class LegacyKeyGuard {
 
@@ -42,7 +44,7 @@ public final class LegacyKeyGuard {
     @Nullable
     String guardKeyFor(Keyspace keyspace, Object key, KeyText text) {
         return text.isNormalized() && spec.agreement() == Agreement.SOON_EQUAL
-                ? keyspace.legacyKey(key).key()
+                ? keyspace.unnormalizedKey(key).key()
                 : null;
     }
 

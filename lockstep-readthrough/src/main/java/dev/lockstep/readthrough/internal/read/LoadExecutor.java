@@ -25,16 +25,20 @@ import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs a cache's loader on connections of the application's pool, after verifying that they lead to the primary.
+ * Runs a cache's loader on connections of the application's pool, after checking whether they lead to the database's primary.
  *
- * <p>Concurrent loads of a key are coalesced within this process. A caller shares only a load that began after its read, and that the
- * primary answered, so the result cannot be stale.
+ * <p>Concurrent loads of a key are coalesced within this process. A caller shares only a load that began after its read and whose result is
+ * cacheable. In a never-older (strongly consistent) cache, only the primary's results are cacheable, so sharing returns no stale value. A
+ * soon-equal (eventually consistent) cache that accepts replicas also shares and caches their results, which may be stale.
  */
 public final class LoadExecutor<K, V> {
 
     /**
+     * The result of one run of the loader.
+     *
      * @param payload the encoded value, or a map of them
-     * @param cacheable false if the server that answered is not known as the primary
+     * @param cacheable whether the result may be cached and shared: the known primary answered, or the cache is soon-equal and accepts the
+     *     server that did
      * @param durationNanos how long the connection check and the loader took
      */
     record LoadResult<T>(T payload, boolean cacheable, long durationNanos) {}
@@ -71,7 +75,10 @@ public final class LoadExecutor<K, V> {
         this.nanoClock = nanoClock;
     }
 
-    /** Loads a key, or shares a load of it that began after this time and that the primary answered. */
+    /**
+     * Loads a key, or shares a running load that began after {@code startedAfterNanos} if its result is cacheable. Waits for an older load
+     * to end first.
+     */
     LoadResult<String> load(K key, long startedAfterNanos) {
         while (true) {
             InFlightLoad ownLoad = new InFlightLoad(nanoClock.getAsLong(), new CompletableFuture<>());
@@ -86,7 +93,8 @@ public final class LoadExecutor<K, V> {
                     throw toUnchecked(failure);
                 }
                 LoadResult<String> shared = otherLoad.result.join();
-                // Load directly: while replicas answer, each caller would otherwise queue behind all earlier ones.
+                // Do not loop after an uncacheable result: while replicas answer, each caller would queue behind all
+                // earlier callers.
                 return shared.cacheable() ? shared : loadDirectly(key);
             }
         }
@@ -158,6 +166,10 @@ public final class LoadExecutor<K, V> {
         }
     }
 
+    /**
+     * Runs the work on a pooled connection. Discards connections to other servers than the primary until the search gives up; the replica
+     * policy then decides whether the work may run and its result be cached.
+     */
     private <T> LoadResult<T> withVerifiedConnection(Work<T> work) {
         if (agreement == Agreement.NEVER_OLDER) {
             connectionChecks.awaitPrimary();
@@ -169,6 +181,8 @@ public final class LoadExecutor<K, V> {
                 try {
                     long startNanos = nanoClock.getAsLong();
                     PrimaryVerifier verifier = prepareConnection(connection, autocommit);
+                    // No verifier exists for an unsupported database, which only soon-equal caches allow. Its results
+                    // are cacheable.
                     if (verifier == null) {
                         return runTimed(work, connection, true, startNanos);
                     }

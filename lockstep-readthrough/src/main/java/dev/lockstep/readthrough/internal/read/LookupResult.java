@@ -16,7 +16,7 @@ public record LookupResult<V>(
         @Nullable Claim claim,
         @Nullable ValueCodec<V> codec) {
 
-    /** The right to fill a key. */
+    /** The right to store a loaded value at a key. It is backed by a placeholder in Redis, which a writer's invalidation deletes. */
     public interface Claim {
 
         /** False if another caller is loading or changing the value. */

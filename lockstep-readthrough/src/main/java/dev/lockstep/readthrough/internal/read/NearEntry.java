@@ -16,7 +16,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class NearEntry<V> {
 
-    /** The text before the payload; the whole text if the entry is no value. */
+    /**
+     * The entry's validity metadata, which precedes the encoded value. For an entry that holds no cached value, such as a loader's
+     * placeholder, it is the whole text.
+     */
     final String header;
 
     final long refreshAtMillis;
@@ -36,8 +39,8 @@ final class NearEntry<V> {
     }
 
     /**
-     * Returns the value if it was stored for this fingerprint, which distinguishes keys with the same Redis name. Otherwise returns null,
-     * or throws if the value is still encoded.
+     * Returns the value if it was stored with this fingerprint, a hash that distinguishes keys with the same Redis name. On a mismatch,
+     * returns null if the value is already decoded; otherwise decoding throws.
      */
     @Nullable
     LookupResult<V> valueFor(String keyFingerprint, ValueCodec<V> codec) {

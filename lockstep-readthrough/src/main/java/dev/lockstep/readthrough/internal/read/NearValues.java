@@ -71,9 +71,12 @@ public final class NearValues<K, V> implements AutoCloseable {
                         .lease(near.lease()));
     }
 
-    /** The cached value of a key, if it is valid without contacting a server; else null. */
+    /**
+     * Returns the near cache's value for a key if it is valid; else null. Does not contact Redis, but may query the database if this
+     * process's snapshot of the gate has expired.
+     */
     public @Nullable LookupResult<V> find(Keyspace keyspace, K key) {
-        GateState state = gate.currentState(); // first, so that the state is no older than this read
+        GateState state = gate.currentState(); // a snapshot, up to one second old
         if (state == null || !gate.allowsNearHits(leaseId, leaseNanos)) {
             return null;
         }
@@ -82,6 +85,8 @@ public final class NearValues<K, V> implements AutoCloseable {
         if (keyText.isNormalized() && !state.allowsNormalizedKeys()) {
             return null;
         }
+        // Some keys have a guard key under that other name, whose absence reveals such a deletion. Here and below,
+        // kept() returns the locally cached reply, or null.
         String guardKey = legacyGuard.guardKeyFor(keyspace, key, keyText);
         if (guardKey != null
                 && !LegacyKeyGuard.GUARD_VALUE.equals(
@@ -92,6 +97,7 @@ public final class NearValues<K, V> implements AutoCloseable {
         RedisKey generationKey = keyspace.generationKeyFor(redisKey);
         Tracked<NearEntry<V>> tracked = nearCache.kept(redisKey.key());
         NearEntry<V> entry = tracked == null ? null : tracked.value();
+        // Feed the cached replies to the state machine of a Redis read. Nothing is written, so the read ID is empty.
         ReadState readState =
                 ReadState.start(state, redisKey.slot(), generationKey.slot(), "", keyspace.generationPolicy());
         if (entry == null
@@ -102,6 +108,8 @@ public final class NearValues<K, V> implements AutoCloseable {
                         != ReadState.Step.HIT) {
             return null;
         }
+        // The value must also carry the current token of each parent namespace. A missing token makes the fingerprint
+        // null.
         String fingerprint = keyText.fingerprint();
         for (Keyspace parent : keyspace.parents()) {
             RedisKey parentGenerationKey = parent.generationKeyForChildren();
@@ -133,6 +141,7 @@ public final class NearValues<K, V> implements AutoCloseable {
         if (tracked == null) {
             return EntryReply.UNAVAILABLE;
         }
+        // history() is the replication ID. Soon-equal (eventually consistent) caches do not check it.
         String replicationId =
                 spec.agreement() == Agreement.SOON_EQUAL ? OpenGate.ANY_REPLICATION_ID : tracked.history();
         if (replicationId == null) {

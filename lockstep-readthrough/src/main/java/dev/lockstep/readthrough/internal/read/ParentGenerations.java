@@ -60,9 +60,15 @@ final class ParentGenerations {
         return fingerprint == null || generation == null ? null : fingerprint + Payload.PARENT_SEPARATOR + generation;
     }
 
+    /**
+     * Returns a parent's token from memory or from Redis, and creates it if there is no valid one. Completes with null if Redis cannot be
+     * used.
+     */
     private CompletionStage<@Nullable String> currentGeneration(Keyspace parent) {
         RedisKey generationKey = parent.generationKeyForChildren();
         GenerationPolicy policy = parent.generationPolicy();
+        // The gate, a database row, gives the slot's epoch: the replication ID and epoch ID that valid entries must
+        // have. Without a gate state the slot counts as closed, which means that Redis is bypassed.
         GateState state = gate.currentState();
         SlotEpoch epoch = (state == null ? GateState.INITIAL : state).epochAt(generationKey.slot());
         EntryReply cached = recentGenerations.get(generationKey.key());

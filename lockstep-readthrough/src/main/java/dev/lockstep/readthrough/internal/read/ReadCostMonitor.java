@@ -65,7 +65,10 @@ final class ReadCostMonitor {
         return Math.min(adaptiveWaitNanos, spec.maxWaitNanos());
     }
 
-    /** A quick load after a timeout shows that the other caller was blocked, perhaps by this one. A slow load raises the limit again. */
+    /**
+     * Limits later waits to twice the duration of the load that a reader ran after its wait timed out. If that load was quick, the awaited
+     * load was probably blocked, perhaps by the waiting reader itself.
+     */
     void onLoadAfterWaitTimeout(long loadNanos) {
         adaptiveWaitNanos = Math.max(MIN_WAIT_NANOS, 2 * loadNanos);
     }

@@ -54,7 +54,9 @@ public final class ReadExecutor<K, V> {
     /** How long a lookup waits for another caller's load. */
     public enum WaitMode {
         NONE,
+        /** Like {@link #FULL}, but after a timeout the limit adapts to how long loads take. */
         ADAPTIVE,
+        /** Up to the cache's configured maximum. */
         FULL
     }
 
@@ -75,7 +77,9 @@ public final class ReadExecutor<K, V> {
     private final HitListener<K> hitListener;
 
     public final LongAdder hits = new LongAdder();
+    /** Counts reads whose value was loaded but not cached. */
     public final LongAdder unfilled = new LongAdder();
+
     public final LongAdder waits = new LongAdder();
 
     private final ActiveClaims activeClaims;
@@ -95,6 +99,7 @@ public final class ReadExecutor<K, V> {
         final @Nullable String guardKey;
 
         ReadState state;
+        /** The generation tokens of the parent namespaces, which a value must also carry; completes with null if one is unavailable. */
         CompletableFuture<@Nullable String> parentFingerprint = ParentGenerations.NO_PARENTS;
 
         /** When the wait for another reader's load must end; 0 while there was none. */
@@ -139,6 +144,8 @@ public final class ReadExecutor<K, V> {
         }
 
         private ReadState initialState() {
+            // A cache that is invalidated from the database's change log must not hold keys that the log would spell
+            // differently.
             boolean canBeInvalidated =
                     followedCache == null || !keyspace.keysInLog() || followedCache.canInvalidate(key, keyText.name());
             GateState gateState = !canBeInvalidated || costMonitor.isBypassed(valueKey) ? null : gate.currentState();
@@ -168,9 +175,9 @@ public final class ReadExecutor<K, V> {
             sentAtNanos = timeAndRandom.nanoClock().getAsLong();
             switch (state.nextStep()) {
                 case GET_OR_CLAIM -> {
-                    // The protocol allows either order, but the token must come from a primary. For never-older
-                    // caches, entries.get ensures that. Soon-equal ones use a plain GET, so it goes first: if the same
-                    // node then accepts the claim, it was still a primary.
+                    // The token must come from a primary. For never-older (strongly consistent) caches, entries.get
+                    // ensures that. Other caches use a plain GET, so it goes first: if the same node then accepts the
+                    // claim, it was still a primary.
                     parentFingerprint = parentGenerations.fingerprintOf(keyspace);
                     cachedGeneration = recentGenerations.get(generationKey.key());
                     pendingGeneration = cachedGeneration == null ? entries.get(generationKey.key()) : null;
@@ -287,6 +294,7 @@ public final class ReadExecutor<K, V> {
                     // Stores nothing if a writer has deleted the claim during the load.
                     entries.compareAndSet(valueKey.key(), state.expectedEntry(), state.newEntry(), expiring.ttlMillis())
                             .thenAccept(reply -> {
+                                // An empty replication ID means that the command may have failed.
                                 if (reply.replicationId().isEmpty()) {
                                     entries.compareAndDelete(valueKey.key(), state.claim());
                                 }
@@ -312,7 +320,7 @@ public final class ReadExecutor<K, V> {
             }
         }
 
-        /** Others may fill the key, and need not wait for this one. */
+        /** Removes the claim, so that other readers can fill the key without waiting. */
         void releaseClaim() {
             entries.compareAndDelete(valueKey.key(), state.claim());
             unregisterClaim();
@@ -322,7 +330,11 @@ public final class ReadExecutor<K, V> {
             activeClaims.end(valueKey.key(), state.claim());
         }
 
-        /** Waits for the reader that loads the value, and starts again, unless that takes too long. */
+        /**
+         * Waits for the reader that holds the claim, and then restarts this read. After the deadline, switches to an uncached load.
+         *
+         * @param usesLoader whether the cache's loader would run that load, rather than the caller
+         */
         void awaitOtherLoad(long backoffNanos, boolean usesLoader) {
             long nowNanos = timeAndRandom.nanoClock().getAsLong();
             if (waitDeadlineNanos == 0) {
@@ -334,7 +346,9 @@ public final class ReadExecutor<K, V> {
             CompletableFuture<Void> localClaimEnded = activeClaims.completionOf(valueKey.key());
             long remainingNanos = waitDeadlineNanos - nowNanos;
             if (remainingNanos <= 0) {
-                // This read's load could only start after the running one. So wait for that, and read the key again.
+                // The loader runs one load per key at a time. If an older load is running in this process, giving up
+                // would only queue behind it. So extend the wait until that load and its claim have ended, and read
+                // the key once more.
                 boolean wasExtended = waitExtended;
                 waitExtended = usesLoader
                         && (loads.hasOlderLoadInFlight(key, startNanos) || (wasExtended && localClaimEnded != null));
@@ -422,7 +436,10 @@ public final class ReadExecutor<K, V> {
         return values;
     }
 
-    /** For a caller that loads by itself: the value, or else the claim, unless another reader has that. */
+    /**
+     * Looks up a key for a caller that loads missing values itself. A miss includes this read's claim, which is not held if the value must
+     * not be cached.
+     */
     public LookupResult<V> lookUp(Keyspace keyspace, K key, WaitMode waitMode) {
         Read read = new Read(keyspace, key);
         read.waitsAdaptively = waitMode == WaitMode.ADAPTIVE;
@@ -512,7 +529,7 @@ public final class ReadExecutor<K, V> {
         if (lockIds.isEmpty()) {
             return;
         }
-        BitSet free = gate.freeLocks(lockIds);
+        BitSet free = gate.findFreeLocks(lockIds);
         for (Read read : pending) {
             if (read.state.nextStep() == ReadState.Step.CHECK_LOCKS) {
                 read.state = read.state.afterLockCheck(read.lockIds().allMatch(free::get));

@@ -130,7 +130,13 @@ public final class Refreshes<K, V> {
         refreshCount.increment();
     }
 
-    /** Reads the value again, and marks it if it is still due; null if there is nothing to refresh. */
+    /**
+     * Reads the value again, and tries to mark it if it is still due. Returns the next state, whose step is LOAD on success; null if there
+     * is nothing to refresh.
+     *
+     * <p>The value must still be valid: it must match the gate (a database row that changes with each Redis failover) and the token at the
+     * generation key (which is deleted to clear the cache).
+     */
     private @Nullable ReadState markForRefresh(RedisKey valueKey, RedisKey generationKey) {
         GateState gateState = gate.currentState();
         if (gateState == null) {

@@ -15,9 +15,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides whether a cache load that reaches a database replica fails, is returned uncached, or is cached; see {@link CacheSpec#replicas}.
  *
- * <p>A soon-equal cache whose DataSource has never led to a primary enters <em>replica mode</em>: it assumes that replicas are intended,
- * and caches their values. But the process may have started during a switchover. So it searches again a few times, and clears the cache if
- * it finds a primary.
+ * <p>A never-older (strongly consistent) cache fails the load, or returns the value uncached if replicas are allowed. A soon-equal
+ * (eventually consistent) cache returns the value, and caches it if replicas are allowed.
+ *
+ * <p>If the user has not chosen, a soon-equal cache whose DataSource has never led to a primary enters <em>replica mode</em>: it assumes
+ * that replicas are intended, and caches their values. But the process may have started during a switchover. So it searches for a primary a
+ * few more times, at doubling intervals, and clears the cache if it finds one.
  */
 public final class ReplicaLoadHandler {
 
@@ -53,7 +56,7 @@ public final class ReplicaLoadHandler {
         return !neverOlder && replicasAllowed == null;
     }
 
-    /** What the next load has to search for. */
+    /** Which connections the next load rejects. It accepts replicas if they are allowed, or in replica mode while no search is due. */
     PrimarySearch.Goal searchGoal() {
         return Boolean.TRUE.equals(replicasAllowed) || (searchIntervalNanos > 0 && !tryStartSearch())
                 ? PrimarySearch.Goal.NO_FORMER_PRIMARY

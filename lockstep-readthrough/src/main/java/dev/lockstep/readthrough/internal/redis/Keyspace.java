@@ -28,6 +28,7 @@ public final class Keyspace {
     private final String cacheName;
     private final String namespace;
     private final GenerationPolicy generationPolicy;
+    /** A hash of the namespace's variant, a label that keeps readers from using values stored under another label; empty if it has none. */
     private final String variantFingerprint;
     /** Clearing one of these namespaces clears this one too. */
     private final List<Keyspace> parents;
@@ -72,7 +73,9 @@ public final class Keyspace {
         }
         List<Keyspace> otherParents = new ArrayList<>();
         other.parents().forEach(parent -> otherParents.add(forNamespace(Namespace.of(parent), otherPolicy)));
-        if (!other.keysInLog()) { // no follower extends this parent's token, so values expire
+        // The change log cannot invalidate these keys. Add a synthetic parent whose token is never extended, so that
+        // their values expire with it.
+        if (!other.keysInLog()) {
             otherParents.add(forNamespace(Namespace.of(other.name() + ":~unlogged"), otherPolicy));
         }
         return new Keyspace(
@@ -116,19 +119,22 @@ public final class Keyspace {
         return RedisKey.of(namespace + ":" + key.name());
     }
 
-    /** The Redis key from the plain {@code toString()}, as Lockstep's first release builds it. */
-    public RedisKey legacyKey(Object key) {
+    /**
+     * The Redis key from the plain {@code toString()}, without normalizing sets, maps or decimals. Used for keys from the change log, and
+     * for compatibility with Lockstep's first release.
+     */
+    public RedisKey unnormalizedKey(Object key) {
         return RedisKey.of(namespace + ":" + key);
     }
 
-    /** The Redis keys that a writer deletes, including legacy keys where they differ. */
+    /** The Redis keys that a writer deletes: each key's normalized name, and its unnormalized name if that differs. */
     public List<RedisKey> keysToDelete(Collection<?> keys) {
         List<RedisKey> redisKeys = new ArrayList<>(keys.size());
         for (Object key : keys) {
             KeyText text = KeyText.of(key);
             redisKeys.add(valueKey(text));
             if (!key.toString().equals(text.name())) {
-                redisKeys.add(legacyKey(key));
+                redisKeys.add(unnormalizedKey(key));
             }
         }
         return redisKeys;
@@ -148,6 +154,7 @@ public final class Keyspace {
         RedisKey generationKey = generationKeys[index];
         if (generationKey == null) {
             RedisKey redisKey = RedisKey.of(STATE_PREFIX + namespace + ":" + index);
+            // The lock name omits the index, so that all generation keys share one lock.
             generationKey = new RedisKey(
                     redisKey.key(),
                     redisKey.slot(),

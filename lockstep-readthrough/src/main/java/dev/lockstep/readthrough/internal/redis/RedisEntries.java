@@ -80,8 +80,11 @@ public final class RedisEntries {
     private volatile boolean getexUnavailable;
 
     /**
+     * Creates the commands for one cache.
+     *
      * @param cacheName for log messages
-     * @param ignoreReplicationId whether all replies get the same constant ID, as soon-equal caches need
+     * @param ignoreReplicationId whether all replies get the same constant ID, for soon-equal (eventually consistent) caches, which do not
+     *     check for failovers
      */
     public RedisEntries(String cacheName, View<?, ?> view, boolean ignoreReplicationId) {
         this.cacheName = cacheName;
@@ -111,7 +114,10 @@ public final class RedisEntries {
                 .thenCompose(stage -> stage);
     }
 
-    /** A server that refuses writes, for example when it is full, refuses the claim even if the key has a value. */
+    /**
+     * Falls back to a plain read if the server rejects writes, for example when it is full: it then rejects the claim even if the key has a
+     * value. Cached values start with {@code V}.
+     */
     private CompletionStage<EntryReply> orStoredValue(
             String key, @Nullable Testimony<String> reply, @Nullable Throwable failure) {
         EntryReply entryReply = toEntryReply(reply, failure);
@@ -129,8 +135,11 @@ public final class RedisEntries {
     }
 
     /**
-     * Reads a key, but not from a server that has just become a replica: it may have older data long before {@link #MAX_REPLICATION_ID_AGE} is over.
-     * A replica refuses GETEX, which without options changes nothing, and costs as little as GET.
+     * Reads a key. If replication IDs are ignored, this is a plain GET.
+     *
+     * <p>Otherwise the reply must not come from a server that has just become a replica, which may hold older data while its previous
+     * replication ID is still assumed (for up to {@link #MAX_REPLICATION_ID_AGE}). So this sends GETEX without options, which changes
+     * nothing and costs as little as GET, but which a replica rejects. If GETEX gets an error, it falls back to GET followed by INFO.
      */
     public CompletionStage<EntryReply> get(String key) {
         if (ignoreReplicationId) {
@@ -201,9 +210,12 @@ public final class RedisEntries {
                 });
     }
 
-    /** Removes a claim. If the server refuses scripts, deletes whatever is there, which costs at most one more load. */
-    public CompletionStage<?> compareAndDelete(String key, String claim) {
-        return eval(new IntegerOutput<>(CODEC), COMPARE_AND_DELETE_SCRIPT, key, List.of(claim))
+    /**
+     * Deletes the key if it holds the expected text. If the script gets any error reply, deletes the key unconditionally, which for a cache
+     * entry costs at most one more load.
+     */
+    public CompletionStage<?> compareAndDelete(String key, String expected) {
+        return eval(new IntegerOutput<>(CODEC), COMPARE_AND_DELETE_SCRIPT, key, List.of(expected))
                 .handle((result, failure) -> {
                     if (failure instanceof RedisCommandExecutionException) {
                         delete(List.of(key));
@@ -212,7 +224,7 @@ public final class RedisEntries {
                 });
     }
 
-    /** Deletes keys of one slot, and returns the server's replication ID; empty if that is unknown, or on failure. */
+    /** Deletes keys, which in a cluster must share a slot. Returns the server's replication ID; empty if that is unknown, or on failure. */
     public CompletionStage<String> delete(List<String> keys) {
         return witness.proven(new Command<>(
                         CommandType.DEL, new IntegerOutput<>(CODEC), new CommandArgs<>(CODEC).addKeys(keys)))

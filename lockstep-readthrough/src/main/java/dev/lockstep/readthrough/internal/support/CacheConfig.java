@@ -10,11 +10,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * The settings of a {@code CacheSpec}, which documents them but has no getters.
  *
+ * @param agreement the consistency level
+ * @param absenceMillis how long to cache that a key has no value
  * @param maxWaitNanos how long a read waits for another caller's load of the same key
  * @param refreshAheadMillis how long before its expiry a value is refreshed; 0 for never
+ * @param mayBypass whether keys for which the cache is slower than the database may bypass it
  * @param replicas whether loads may run on a database replica; null if not set
- * @param followSpec null unless the cache follows the database's log
- * @param near null without a near cache
+ * @param followSpec null unless the cache is invalidated from the database's change log
+ * @param near null without a near (in-process) cache
  */
 public record CacheConfig<V>(
         ValueCodec<V> codec,
@@ -31,7 +34,7 @@ public record CacheConfig<V>(
 
     private static final Duration MAX_CLAIM_TTL = Duration.ofSeconds(5);
 
-    /** The size and the lease of the near cache. */
+    /** The size of the near cache, and its lease: how long it may still serve a key that was deleted in Redis. */
     public record NearSpec(long maxEntries, Duration lease) {}
 
     /** Which tables the cache follows, and for how long it may show an old value. */

@@ -130,6 +130,7 @@ public final class Invalidator {
                     gate.pollFaster();
                 }
                 case WAIT -> {
+                    // When this process first saw the slots' current gate entries (their epochs).
                     Long epochsKnownSinceNanos = state.epochsKnownSinceNanos();
                     for (int leaseId : leaseIds) {
                         // Read again, since a process may have added a near cache meanwhile.
@@ -148,7 +149,10 @@ public final class Invalidator {
         return leaseNanos;
     }
 
-    /** A near cache may still trust a state that the writer relies on, even after a later state has dropped its lease. */
+    /**
+     * The longest lease in this snapshot. The caller keeps the maximum over all snapshots, since a near cache may still use a lease that a
+     * later snapshot no longer has.
+     */
     private long maxLeaseNanos(GateSnapshot snapshot, Set<Integer> leaseIds) {
         long maxNanos = 0;
         for (int leaseId : leaseIds) {

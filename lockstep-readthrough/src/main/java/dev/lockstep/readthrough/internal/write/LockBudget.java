@@ -32,7 +32,10 @@ final class LockBudget {
         this.findFreeLocks = findFreeLocks;
     }
 
-    /** Reserves the lock of a cache. A key of another cache must not take it, or this cache could not be filled. */
+    /**
+     * Reserves the ID of a whole-cache lock. A key that hashes to a reserved ID takes its own cache's lock instead, so that it does not
+     * block all fills of another cache.
+     */
     void reserve(int lockId) {
         cacheLockIds.add(lockId);
     }
@@ -57,7 +60,10 @@ final class LockBudget {
         return chosen;
     }
 
-    /** Saves a large transaction from querying all its locks with each further call. */
+    /**
+     * Whether the connection may still hold the cache's lock. Checking this one lock first saves a large transaction from querying all its
+     * locks on each call.
+     */
     private boolean stillHolds(BitSet held, int cacheLockId) {
         if (held.get(cacheLockId)) {
             BitSet cacheLock = new BitSet();
@@ -67,6 +73,10 @@ final class LockBudget {
         return held.get(cacheLockId);
     }
 
+    /**
+     * Whether the key locks fit into the budget. If only previously held locks prevent that, first removes from {@code held} the locks that
+     * have been released.
+     */
     private boolean fits(BitSet keyLocks, BitSet held, BitSet chosen) {
         int remaining = MAX_KEY_LOCKS - chosen.cardinality() - keyLocks.cardinality();
         if (remaining >= 0 && held.cardinality() > remaining) {

@@ -35,7 +35,7 @@ public final class WriterTransactions {
         this.gate = gate;
         this.nanoClock = nanoClock;
         dialect = gate.dialect();
-        lockBudget = new LockBudget(gate::freeLocks);
+        lockBudget = new LockBudget(gate::findFreeLocks);
         gateQuery = "select concat(version, ' ', state) from " + dialect.qualifiedTable(gate.schema(), "lockstep_gate")
                 + " where id = 1 and state <> ''";
         canReadGateExpression =
@@ -97,7 +97,8 @@ public final class WriterTransactions {
     }
 
     private String readGateInTransaction(Connection transaction) throws SQLException {
-        // Only a locking read looks past a snapshot. It keeps the gate from being changed until the commit.
+        // Under snapshot isolation, only a locking read sees the latest row. It blocks updates of the gate until the
+        // commit.
         String lockClause = IsolationChecks.readsLatestCommitted(transaction)
                 ? ""
                 : switch (dialect) {

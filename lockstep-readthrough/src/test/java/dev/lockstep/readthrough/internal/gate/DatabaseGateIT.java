@@ -122,12 +122,12 @@ class DatabaseGateIT {
         BitSet locks = BitSet.valueOf(new long[] {0b1101});
         try (DatabaseGate gate = gate();
                 var writer = database.open()) {
-            assertThat(gate.freeLocks(locks)).isEqualTo(locks);
+            assertThat(gate.findFreeLocks(locks)).isEqualTo(locks);
             writer.setAutoCommit(false);
             gate.locks().acquire(writer, BitSet.valueOf(new long[] {0b100}));
-            assertThat(gate.freeLocks(locks)).isEqualTo(BitSet.valueOf(new long[] {0b1001}));
+            assertThat(gate.findFreeLocks(locks)).isEqualTo(BitSet.valueOf(new long[] {0b1001}));
             writer.commit();
-            assertThat(gate.freeLocks(locks)).isEqualTo(locks);
+            assertThat(gate.findFreeLocks(locks)).isEqualTo(locks);
         }
     }
 
@@ -137,7 +137,7 @@ class DatabaseGateIT {
         assertThat(gate.currentState()).isNotNull();
         gate.close();
         await().until(() -> gate.currentState() == null);
-        assertThat(gate.freeLocks(BitSet.valueOf(new long[] {1})).isEmpty()).isTrue();
+        assertThat(gate.findFreeLocks(BitSet.valueOf(new long[] {1})).isEmpty()).isTrue();
         assertThatThrownBy(gate::readFresh).hasMessageContaining("closed");
         assertThat(pool.getHikariPoolMXBean().getActiveConnections()).isZero();
     }

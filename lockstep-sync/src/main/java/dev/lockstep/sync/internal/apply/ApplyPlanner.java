@@ -43,7 +43,10 @@ import java.util.stream.Stream;
  */
 public final class ApplyPlanner {
 
-    /** The commands that set expiry times of hash fields. These times are never delayed, nor are those inside a RESTORE payload. */
+    /**
+     * The commands that set expiry times of hash fields. {@link #delayExpiry} does not apply to these times, nor to field times inside a
+     * RESTORE payload.
+     */
     private static final Set<ReplicatedCommand> FIELD_EXPIRY_COMMANDS =
             Set.of(ReplicatedCommand.HPEXPIREAT, ReplicatedCommand.HSETEX);
 
@@ -55,13 +58,16 @@ public final class ApplyPlanner {
     private final KeySelection selection;
     private final LongSupplier wallClockMillis;
     private final ArrivalTimes arrivals;
-    /** Caches the last lookup, since most units arrived together with their predecessor. */
+    /**
+     * The part of the stream that contained the previous unit, with its arrival time. Cached because consecutive units usually arrive
+     * together.
+     */
     private ArrivalTimes.Part lastArrival = new ArrivalTimes.Part(0, OptionalLong.empty());
 
     private boolean delaysExpiry;
     private boolean sourceClaimsDeletedEntries;
     private boolean stripsJustId;
-    private Supplier<List<String>> fenceKeys = List::of;
+    private Supplier<List<String>> extraMetadataKeys = List::of;
 
     /**
      * @param wallClockMillis milliseconds since 1970
@@ -83,7 +89,7 @@ public final class ApplyPlanner {
 
     /** Registers additional metadata keys that must stay in database 0 after a SWAPDB. */
     public void keepInDatabaseZero(Supplier<List<String>> keys) {
-        fenceKeys = keys;
+        extraMetadataKeys = keys;
     }
 
     /**
@@ -95,7 +101,8 @@ public final class ApplyPlanner {
     }
 
     /**
-     * Call this if only the target is older than Redis 7.0. It keeps a deleted entry pending, which its reply reveals only without JUSTID.
+     * Call this if the target is older than Redis 7.0 and the source is not. The target's XCLAIM then keeps a deleted entry pending. Its
+     * reply reveals that difference only if JUSTID is removed.
      */
     public void stripJustIdFromClaims() {
         stripsJustId = true;
@@ -129,14 +136,17 @@ public final class ApplyPlanner {
         return lastArrival.arrivalMillis().isEmpty();
     }
 
-    /** Gathers the steps of one unit, effect by effect. */
+    /**
+     * Builds the plan of one unit. Each command is filtered, classified as a {@link CommandEffect}, and visited. Consecutive single-slot
+     * commands form one step, and each cross-slot command forms its own.
+     */
     private final class PlanBuilder implements CommandEffect.Visitor {
 
         private final ReplicationUnit unit;
         private final UnknownCommandHandler unknownCommands;
         private final List<ApplyPlan.Step> steps = new ArrayList<>(1);
 
-        /** Most units have one command, so this is immutable and small until a second one comes. */
+        /** The commands of the current step. Most units have one command, so this is a small immutable map until a second is added. */
         private Map<Integer, List<TargetCommand>> commandsBySlot = Map.of();
 
         private boolean isMapMutable;
@@ -163,6 +173,7 @@ public final class ApplyPlanner {
                 if (filtered.refusalReason() != null) {
                     throw streamStopped(filtered.refusalReason(), "");
                 }
+                // Null arguments mean that the whole command was filtered out.
                 if (filtered.args() != null) {
                     mayExistAlready = filtered.mayExistAlready();
                     CommandEffect effect = filtered.needsRecopy()
@@ -214,7 +225,7 @@ public final class ApplyPlanner {
             }
         }
 
-        /** A primary sends RETRYCOUNT with it, so the count of deliveries stays right. */
+        /** Removes JUSTID from an XCLAIM. The delivery count is unaffected, since a primary replicates XCLAIM with RETRYCOUNT. */
         private static SlotCommand withoutJustId(SlotCommand claim) {
             RespCommand args = claim.args();
             byte[][] kept = IntStream.range(0, args.argCount())
@@ -234,6 +245,7 @@ public final class ApplyPlanner {
             if (selection.metadataKeys().isNamed() && swap.first() != swap.second()) {
                 throw new DivergenceException("the source swapped two databases, and other copies share the target");
             }
+            // SWAPDB exists only outside a cluster, where everything counts as slot 0.
             addSwapCommands(commandsOf(0), swap);
         }
 
@@ -363,7 +375,7 @@ public final class ApplyPlanner {
         commands.add(new TargetCommand(0, swap.args(), ExpectedReply.ANY));
         if (swap.first() != swap.second() && (swap.first() == 0 || swap.second() == 0)) {
             int otherDatabase = Math.max(swap.first(), swap.second());
-            Stream.concat(selection.metadataKeys().persistentUnshardedKeys().stream(), fenceKeys.get().stream())
+            Stream.concat(selection.metadataKeys().persistentUnshardedKeys().stream(), extraMetadataKeys.get().stream())
                     .forEach(key -> commands.add(
                             new TargetCommand(otherDatabase, RespCommand.of("MOVE", key, "0"), ExpectedReply.ANY)));
         }

@@ -28,15 +28,19 @@ import java.util.function.Supplier;
 
 /** Applies replicated commands that span several slots of the target, such as a RENAME into another slot. Confined to one thread. */
 public final class CrossSlotApplier {
-    /* A transaction covers only one slot, so such a command is applied in parts. Each part commits with its slot's checkpoint (the stream
-     * position that the slot has reached). The order never loses data: first the destination is written from the target's own data, then
-     * the origin is removed. The slots contain everything before the command and nothing after it, so they have the values that the source
-     * had. After a crash between two parts, the checkpoints show which are done, and the others still find their input.
+    /* A transaction covers only one slot, so the command (one step of an ApplyPlan) is split into parts, one per slot written. Each part
+     * commits together with its slot's checkpoint, which is the stream position that the slot has reached.
+     *
+     * When the command is applied, its slots have received all earlier commands and no later ones. Its inputs can therefore be read from
+     * the target itself. The destination is written before the origin is removed, so a crash between the parts loses nothing: the
+     * checkpoints show which parts are done, and the remaining parts still find their input.
      *
      * An input from another slot is copied by DUMP and RESTORE to a temporary key that exists only within the transaction. A reader of the
-     * target may see one part without the other. */
+     * target may see one part without the other.
+     *
+     * Every TargetCommand here is for database 0, the only database of a cluster. */
 
-    /** Tracks and commits the parts of one step. */
+    /** Tracks and commits the single-slot parts of one command. */
     public interface PartCommitter {
         /** Advances to the next part. Returns false if it has already been applied to the slot. */
         boolean beginNextPart(int slot);
@@ -116,12 +120,16 @@ public final class CrossSlotApplier {
      */
     private void flush(BitSet slotsToFlush, int database, PartCommitter committer)
             throws RetryLaterException, InterruptedException {
+        // A flush is one part for all slots. The result for slot 0 is ignored, since each slot is checked below.
         committer.beginNextPart(0);
         new TargetSweep(primaries, slotsToFlush, selection)
                 .deleteAll(database, slot -> committer.isApplied(primaries.isSharded() ? slot : 0));
     }
 
-    /** A slot that supplies a value must not be past this step, since the value may have changed. */
+    /**
+     * Checks that a slot from which an input is read has not advanced past this part, since the input may then have changed. This happens
+     * when a target failover loses the write to the destination slot, but not the later writes to the input's slot.
+     */
     private static void requireNotApplied(PartCommitter committer, int slot) {
         if (committer.isApplied(slot)) {
             throw new KeyDiffersException("a failover of the target took back what had come from another slot");
@@ -163,6 +171,7 @@ public final class CrossSlotApplier {
         if (committer.beginNextPart(transfer.toSlot())) {
             requireNotApplied(committer, transfer.fromSlot());
             byte[] element = transfer.element();
+            // For a list, the command does not name the element, so it is read from the origin.
             if (element == null) {
                 element = connectionFor(transfer.fromSlot())
                         .call(transfer.peekCommand())

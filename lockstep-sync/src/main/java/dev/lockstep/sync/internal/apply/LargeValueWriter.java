@@ -38,9 +38,11 @@ import org.jspecify.annotations.Nullable;
  * database 0 to be selected, and leaves it so. Confined to one thread.
  */
 public final class LargeValueWriter {
-    /* The value is built by commands under a temporary key in the same slot and then renamed, so no reader sees a partial value. One
-     * temporary key per source slot suffices, since only one source shard writes it. While it exists, the key is registered in a hash in
-     * slot 0: after a crash the value may be gone at the source, and nothing else would lead to the leftover. */
+    /* The value is built piece by piece under a temporary key in the same slot and then renamed, so no reader sees a partial value. One
+     * temporary key per source slot suffices, since only one source shard writes it.
+     *
+     * While the temporary key exists, it is listed in a registry hash in slot 0, so that it can be deleted after a crash. A retry would not
+     * remove it if the source has deleted the value meanwhile. */
 
     /** The minimum that a server accepts for either setting. */
     private static final long MIN_LIMIT_BYTES = 1 << 20;
@@ -51,6 +53,7 @@ public final class LargeValueWriter {
     private final KeySelection selection;
     private final Map<TargetNode, Long> limitBytesByNode = new HashMap<>();
     private final Set<TargetNode> nodesWithUnknownLimit = new HashSet<>();
+    /** Checks the target's free memory before each write; null if that is not checked. */
     private @Nullable WriteAdmission admission;
 
     public LargeValueWriter(SlotRouting routing, KeySelection selection) {
@@ -58,11 +61,14 @@ public final class LargeValueWriter {
         this.routing = routing;
     }
 
-    void setAdmission(WriteAdmission guard) {
-        admission = guard;
+    void setAdmission(WriteAdmission newAdmission) {
+        admission = newAdmission;
     }
 
-    /** A temporary key. Its two slots differ if a mapping renames the key. */
+    /**
+     * A temporary key. {@code slot} (in the target) and {@code sourceSlot} differ if a mapping renames the key. {@code toString} gives its
+     * field in the registry hash.
+     */
     private record TempKey(int database, int slot, int sourceSlot) {
         String name(MetadataKeys metadataKeys) {
             return metadataKeys.largeValueTempKey(slot) + (slot == sourceSlot ? "" : ":" + sourceSlot);
@@ -164,6 +170,7 @@ public final class LargeValueWriter {
         TempKey tempKey = new TempKey(database, KeySlot.of(key), selection.sourceSlot(key));
         byte[] tempName = ascii(tempKey.name(selection.metadataKeys()));
         int slot = routing.isSharded() ? tempKey.slot() : 0;
+        // The arguments are slot, database, command, and the payload bytes that the command omits.
         sink.onSnapshotCommand(
                 0, 0, RespCommand.of("HSET", selection.metadataKeys().largeValueRegistryKey(), "field", ""), 0);
         sink.onSnapshotCommand(
@@ -194,7 +201,7 @@ public final class LargeValueWriter {
             }
             ByteBuf out = primary.link().buffer(256);
             Resp.writeHeader(out, '*', args.size());
-            args.forEach(word -> Resp.writeBulk(out, word));
+            args.forEach(arg -> Resp.writeBulk(out, arg));
             byte[] name = args.get(0);
             primary.send(out, 1, reply -> {
                 if (reply instanceof Reply.Failure) {

@@ -39,7 +39,7 @@ final class SnapshotBatch implements Consumer<Reply> {
     private int commandCount;
     private @Nullable ByteBuf buffer;
 
-    /** Complete commands, staged on the heap, that follow those in {@link #buffer}. */
+    /** Complete commands, staged on the heap. The batch's bytes are, in order: {@link #buffer}, these commands, and {@link #msetArgs}. */
     private final RespBuffer smallCommands = new RespBuffer();
 
     /** The arguments of the unfinished MSET, which comes last. */

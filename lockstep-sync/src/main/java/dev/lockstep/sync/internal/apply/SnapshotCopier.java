@@ -70,8 +70,8 @@ public final class SnapshotCopier {
 
     private final SlotRouting routing;
     private final RdbFormat targetFormat;
-    private final Map<RdbType, RestoreEncoding> stamps = new EnumMap<>(RdbType.class);
-    private final Function<RdbType, RestoreEncoding> stampOf;
+    private final Map<RdbType, RestoreEncoding> encodingsByType = new EnumMap<>(RdbType.class);
+    private final Function<RdbType, RestoreEncoding> encodingOf;
     private final RdbSplitter splitter;
     private final Map<TargetNode, SnapshotWriter> writers = new LinkedHashMap<>();
     private final int databaseCount;
@@ -84,9 +84,13 @@ public final class SnapshotCopier {
 
     private long keysRead;
     private LongUnaryOperator keyExpiryMapper = ExpiryGrace::withGrace;
+    /** Postpones the expiry times of hash fields until a load has finished; null to write the original times. */
     private @Nullable ProvisionalTimes provisionalFieldTimes;
+
     private @Nullable DryRunSink dryRunSink;
+    /** Checks the target's free memory before each write; null if that is not checked. */
     private @Nullable WriteAdmission admission;
+
     private boolean wroteProvisionalFieldTimes;
     private Lock largeValueLock = new ReentrantLock();
 
@@ -112,7 +116,7 @@ public final class SnapshotCopier {
         this.databaseCount = databaseCount;
         this.routing = routing;
         this.targetFormat = targetFormat;
-        this.stampOf = type -> RestoreEncoding.of(type, targetFormat);
+        this.encodingOf = type -> RestoreEncoding.of(type, targetFormat);
         this.splitter = new RdbSplitter(snapshot);
     }
 
@@ -133,9 +137,9 @@ public final class SnapshotCopier {
         largeValueLock = shared;
     }
 
-    public void setAdmission(WriteAdmission guard) {
-        admission = guard;
-        largeValues.setAdmission(guard);
+    public void setAdmission(WriteAdmission newAdmission) {
+        admission = newAdmission;
+        largeValues.setAdmission(newAdmission);
     }
 
     /** Makes {@link #run} pass its writes to a sink instead of storing keys. It also probes module types at the target. */
@@ -176,10 +180,13 @@ public final class SnapshotCopier {
                 boolean accepted = !isKey || isSelected();
                 if (isKey && accepted) {
                     RdbString key = splitter.key();
+                    // Skip the metadata keys that another copy has stored in the source, except for temporary keys
+                    // that this load needs.
                     accepted = callbacks.acceptKey(splitter.db(), ByteBuffer.wrap(key.data(), key.from(), key.length()))
                             && (!SnapshotInspector.isMetadataKey(splitter.db(), key)
                                     || selection.mapping().staging().loadsTempKey(SnapshotInspector.copyBytes(key)));
                 } else if (!isKey) {
+                    // A function library. If its code cannot be decoded in memory, only a dry run reads it.
                     RdbString code = splitter.value().decodeString(Integer.MAX_VALUE);
                     callbacks.onLibrary(
                             code != null
@@ -211,8 +218,13 @@ public final class SnapshotCopier {
                 || selection.selectsSourceKey(DatabaseKey.of(splitter.db(), SnapshotInspector.copyBytes(key)));
     }
 
+    /**
+     * Writes the current key in one of three ways: unchanged, converted for the target, or built piece by piece. A dry run makes the same
+     * choice, but reports to its sink.
+     */
     private void sendKey() throws IOException, InterruptedException, RetryLaterException {
-        RestoreEncoding stamp = stamps.computeIfAbsent(splitter.value().type(), stampOf);
+        RestoreEncoding encoding =
+                encodingsByType.computeIfAbsent(splitter.value().type(), encodingOf);
         RdbString key = selection.mapping().renamesKeys()
                 ? RdbString.of(selection.nameAtTarget(SnapshotInspector.copyBytes(splitter.key())))
                 : splitter.key();
@@ -236,7 +248,8 @@ public final class SnapshotCopier {
         }
         ProvisionalTimes provisional = FieldGrace.appliesTo(value.type()) ? provisionalFieldTimes : null;
         DryRunSink sink = dryRunSink;
-        boolean admitsWhole = admission == null
+        // The memory check, if there is one, may require that the value is written in pieces.
+        boolean mayWriteWhole = admission == null
                 || !admission.appliesTo(writer.primary())
                 || admission.admitValue(
                         writer.primary(),
@@ -245,12 +258,12 @@ public final class SnapshotCopier {
                         () -> writer.flushAndAwait(value.startPosition()));
         // Fast path: the target accepts the snapshot's bytes unchanged, in one command.
         if (provisional == null
-                && admitsWhole
-                && value.isRestorableAsIs(stamp)
+                && mayWriteWhole
+                && value.isRestorableAsIs(encoding)
                 && (largeValues.fitsInOnePayload(writer.primary(), value.payloadLength())
                         || largeValues.shouldTryOversizedPayload(writer.primary(), value.type()))) {
             if (sink == null) {
-                writer.writeKey(database, slot, key, value, stamp, expireAtMillis);
+                writer.writeKey(database, slot, key, value, encoding, expireAtMillis);
             } else {
                 byte[] name = SnapshotInspector.copyBytes(key);
                 boolean isPlainString =
@@ -266,31 +279,31 @@ public final class SnapshotCopier {
             return;
         }
         // Otherwise convert the value, and build it piecewise if it is too large for one RESTORE.
-        ConvertedValue conversion = SnapshotInspector.convert(splitter, targetFormat, allowedLosses);
-        conversion.warnings().forEach(lossWarnings);
+        ConvertedValue converted = SnapshotInspector.convert(splitter, targetFormat, allowedLosses);
+        converted.warnings().forEach(lossWarnings);
         if (provisional != null) {
-            ConvertedValue graced = SnapshotInspector.withFieldGrace(splitter, conversion, provisional);
-            wroteProvisionalFieldTimes |= graced != conversion;
-            conversion = graced;
+            ConvertedValue postponed = SnapshotInspector.withFieldGrace(splitter, converted, provisional);
+            wroteProvisionalFieldTimes |= postponed != converted;
+            converted = postponed;
         }
-        boolean fitsInOnePayload = admitsWhole && largeValues.fitsInOnePayload(writer.primary(), conversion.length());
+        boolean fitsInOnePayload = mayWriteWhole && largeValues.fitsInOnePayload(writer.primary(), converted.length());
         if (sink != null) {
             byte[] name = SnapshotInspector.copyBytes(key);
-            sink.onSnapshotValue(slot, database, name, conversion, expireAtMillis);
+            sink.onSnapshotValue(slot, database, name, converted, expireAtMillis);
             if (fitsInOnePayload) {
-                sink.onWholeKeyWrite(slot, database, name, false, conversion.length());
+                sink.onWholeKeyWrite(slot, database, name, false, converted.length());
             } else {
-                largeValues.dryRun(database, name, conversion, sink);
+                largeValues.dryRun(database, name, converted, sink);
             }
         } else if (fitsInOnePayload) {
-            writer.writeConvertedKey(database, value.startPosition(), key, conversion, expireAtMillis);
+            writer.writeConvertedKey(database, value.startPosition(), key, converted, expireAtMillis);
         } else {
             // The temporary key is registered in database 0 of the node that owns slot 0.
             writer(routing.nodeOf(0)).flushAndAwait(value.startPosition());
             writer.flushAndAwait(value.startPosition());
             largeValueLock.lockInterruptibly();
             try {
-                largeValues.put(database, SnapshotInspector.copyBytes(key), conversion, expireAtMillis);
+                largeValues.put(database, SnapshotInspector.copyBytes(key), converted, expireAtMillis);
             } finally {
                 largeValueLock.unlock();
             }
@@ -315,12 +328,12 @@ public final class SnapshotCopier {
     }
 
     private void sendFunctions() throws IOException, InterruptedException, RetryLaterException {
-        RestoreEncoding stamp = RestoreEncoding.of(splitter.value().type(), targetFormat);
-        if (!stamp.isAccepted()) {
-            throw DumpPayload.librariesRefused(stamp);
+        RestoreEncoding encoding = RestoreEncoding.of(splitter.value().type(), targetFormat);
+        if (!encoding.isAccepted()) {
+            throw DumpPayload.librariesRefused(encoding);
         }
         for (TargetNode primary : routing.all()) {
-            writer(primary).writeFunctions(splitter.value(), stamp);
+            writer(primary).writeFunctions(splitter.value(), encoding);
         }
     }
 

@@ -101,13 +101,13 @@ public final class SnapshotInspector {
         }
         RdbSplitter cursor = openCursor();
         for (RdbSplitter.Item item = cursor.next(); item != RdbSplitter.Item.END; item = cursor.next()) {
-            RestoreEncoding stamp = RestoreEncoding.of(cursor.value().type(), target);
+            RestoreEncoding encoding = RestoreEncoding.of(cursor.value().type(), target);
             if (moduleProbe.unprobedType(cursor.value()) == null
-                    && !cursor.value().mayBeRefused(stamp)) {
+                    && !cursor.value().mayBeRefused(encoding)) {
                 continue;
             }
             if (item == RdbSplitter.Item.FUNCTION) {
-                throw DumpPayload.librariesRefused(stamp);
+                throw DumpPayload.librariesRefused(encoding);
             }
             if (!isMetadataKey(cursor.db(), cursor.key()) && isSelected.test(cursor.db(), copyBytes(cursor.key()))) {
                 probeModuleType(cursor, convert(cursor, target, allowedLosses), moduleProbe);

@@ -24,8 +24,10 @@ import org.jspecify.annotations.Nullable;
  * position of a value or command in its file. Confined to one thread.
  */
 public final class SnapshotWriter {
-    /* Consecutive plain strings of one slot go into one MSET. Without slots that costs a server half as much as RESTORE. A value
-     * that does not fit into memory is streamed into one RESTORE as it is read. */
+    /* Consecutive plain strings of one slot go into one MSET, which costs a non-cluster server half as much as RESTORE.
+     *
+     * A value that does not fit into memory is streamed into one RESTORE as it is read. Its pieces are sent with an expected reply count of
+     * 0. Only the last piece, which flush() sends, expects the reply. */
 
     private static final int MAX_BATCH_BYTES = 256 << 10;
     private static final int CHUNK_BYTES = 256 << 10;
@@ -44,7 +46,7 @@ public final class SnapshotWriter {
     private final ArrayDeque<SnapshotBatch> inFlight = new ArrayDeque<>();
     private @Nullable SnapshotBatch openBatch;
     private int selectedDatabase;
-    private int batchBytes;
+    private int flushThresholdBytes;
 
     public SnapshotWriter(TargetNode primary) {
         this(primary, false);
@@ -66,7 +68,7 @@ public final class SnapshotWriter {
      * @param slot of the key; 0 if the target has none
      * @param expireAtMillis milliseconds since 1970; negative if it does not expire
      */
-    void writeKey(int database, int slot, RdbString key, RawValue value, RestoreEncoding stamp, long expireAtMillis)
+    void writeKey(int database, int slot, RdbString key, RawValue value, RestoreEncoding encoding, long expireAtMillis)
             throws IOException, InterruptedException, RetryLaterException {
         primary.throttleKeys(1);
         select(value.startPosition(), database);
@@ -77,10 +79,10 @@ public final class SnapshotWriter {
             RespBuffer out = currentBatch(value.startPosition()).beginSmallCommand(value.startPosition());
             writeRestoreHead(out, key, expireAtMillis, value.payloadLength());
             int payloadOffset = out.claim((int) value.payloadLength());
-            value.writePayload(out.array(), payloadOffset, stamp);
+            value.writePayload(out.array(), payloadOffset, encoding);
             out.writeBytes(restoreTail(expireAtMillis));
         } else {
-            writeRestore(key, value, stamp, expireAtMillis);
+            writeRestore(key, value, encoding, expireAtMillis);
         }
         flushIfFull();
     }
@@ -138,7 +140,7 @@ public final class SnapshotWriter {
     }
 
     private void flushIfFull() throws RetryLaterException, InterruptedException {
-        if (openBatch != null && openBatch.sizeBytes() >= batchBytes) {
+        if (openBatch != null && openBatch.sizeBytes() >= flushThresholdBytes) {
             flush();
         }
     }
@@ -147,6 +149,7 @@ public final class SnapshotWriter {
     private static void writeRestoreHead(RespBuffer out, RdbString key, long expireAtMillis, long payloadLength) {
         out.writeBytes(expireAtMillis < 0 ? RESTORE_HEAD : RESTORE_HEAD_WITH_TIME);
         out.writeBulk(key.data(), key.from(), key.length());
+        // The TTL argument, as a number without a prefix. 0 means no expiry.
         out.writeBulk(EMPTY, Math.max(0, expireAtMillis));
         out.writeHeader('$', payloadLength);
     }
@@ -166,7 +169,7 @@ public final class SnapshotWriter {
         out.writeBytes(restoreTail(expireAtMillis));
     }
 
-    private void writeRestore(RdbString key, RawValue value, RestoreEncoding stamp, long expireAtMillis)
+    private void writeRestore(RdbString key, RawValue value, RestoreEncoding encoding, long expireAtMillis)
             throws IOException, InterruptedException, RetryLaterException {
         boolean isInMemory = value.isInMemory();
         if (!isInMemory) {
@@ -177,10 +180,10 @@ public final class SnapshotWriter {
         ByteBuf out =
                 writeRestoreHead(batch.beginCommand(value.startPosition()), key, expireAtMillis, value.payloadLength());
         if (isInMemory) {
-            value.writePayload(out, stamp);
+            value.writePayload(out, encoding);
         } else {
             primary.send(batch.takeBuffer(), 0, ignored -> {});
-            streamPayload(value.payload(stamp));
+            streamPayload(value.payload(encoding));
             out = batch.newTailBuffer(RESTORE_TAIL_WITH_TIME.length);
         }
         writeRestoreTail(out, expireAtMillis);
@@ -207,13 +210,13 @@ public final class SnapshotWriter {
     }
 
     /** Restores function libraries. */
-    void writeFunctions(RawValue value, RestoreEncoding stamp) throws IOException {
+    void writeFunctions(RawValue value, RestoreEncoding encoding) throws IOException {
         ByteBuf out = currentBatch(value.startPosition()).beginCommand(value.startPosition());
         Resp.writeHeader(out, '*', 4);
         Resp.writeBulk(out, ascii("FUNCTION"));
         Resp.writeBulk(out, RESTORE);
         Resp.writeHeader(out, '$', value.payloadLength());
-        value.writePayload(out, stamp);
+        value.writePayload(out, encoding);
         Resp.writeCrlf(out);
         Resp.writeBulk(out, REPLACE);
     }
@@ -222,8 +225,9 @@ public final class SnapshotWriter {
         SnapshotBatch batch = openBatch;
         if (batch == null) {
             // Several batches fit into the node's in-flight budget, so the target need not wait for the next one.
-            batchBytes = Math.min(MAX_BATCH_BYTES, primary.maxInFlightBytes() / 4);
-            batch = new SnapshotBatch(primary, position, batchBytes + batchBytes / 4, ignoresMissingKeys);
+            flushThresholdBytes = Math.min(MAX_BATCH_BYTES, primary.maxInFlightBytes() / 4);
+            batch = new SnapshotBatch(
+                    primary, position, flushThresholdBytes + flushThresholdBytes / 4, ignoresMissingKeys);
             openBatch = batch;
         }
         return batch;

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 public final class ValueWriter {
     /* Writes are pipelined: with one round trip per key, a high-latency target would fall behind a source that keeps changing them. */
 
-    /** A rewritten value can be far larger than the one that was read, so the reader's limit does not suffice. */
+    /** Limits a batch after conversion for the target, which can make a value far larger than it was when read. */
     private static final long MAX_BATCH_BYTES = 32L << 20;
 
     /**

@@ -38,7 +38,9 @@ public final class BackupArchive implements AutoCloseable {
      * The deployment that is backed up.
      *
      * @param deployment its URI without secrets and options
-     * @param replicationIds of its primaries
+     * @param identity a text, stored in the header, by which a later process recognises the deployment
+     * @param matchesIdentity tests whether a stored identity belongs to this deployment
+     * @param replicationIds the replication IDs of its primaries
      */
     public record Source(
             String deployment, String identity, Predicate<String> matchesIdentity, Set<String> replicationIds) {}
@@ -57,9 +59,11 @@ public final class BackupArchive implements AutoCloseable {
         BackupFolder existing = BackupFolder.isBackup(folder) ? BackupFolder.open(folder) : null;
         this.sessionId = FileId.withRandomTag(Math.max(
                 now.getEpochSecond(),
-                // RunIndex.uploadPath needs the number below it
+                // + 2 leaves one number unused, for RunIndex.uploadPath
                 existing == null ? 0 : existing.metadata().maxFileNumber + 2));
         this.lastId = sessionId;
+        // The retention is the requested one, else the folder's, else the default. The final null means that the
+        // header is undamaged.
         this.header = new BackupHeader(
                 source.deployment,
                 source.identity,
@@ -109,8 +113,8 @@ public final class BackupArchive implements AutoCloseable {
     }
 
     /**
-     * The backup checks this before it takes the lock, so that it writes nothing into another source's folder. Once it has the lock, it
-     * reads the folder again.
+     * Checks that the folder is a backup of this source: the URI, the identity or a replication ID must match. Called before the lock is
+     * taken, so that nothing is written into another source's folder.
      */
     private static void requireSameSource(Path folder, Source source) throws IOException {
         BackupHeader header = BackupHeader.read(folder);
@@ -147,8 +151,8 @@ public final class BackupArchive implements AutoCloseable {
     }
 
     /**
-     * Renames the moment file that was left open. This folder may be an old copy, and an upload under the old name would overwrite the
-     * complete file with a prefix of it.
+     * Gives a new name to the moment file that the previous process left open. This folder may be an old copy of a backup that later
+     * completed and uploaded that file. An upload under the old name would then replace the complete file with this shorter one.
      */
     private void renameOpenMomentFile(BackupFolder existing) throws IOException {
         List<MomentFile> momentFiles = existing.metadata().periodicMomentFiles;

@@ -58,6 +58,7 @@ public final class BackupFolder {
 
     private final Path folder;
     private final BackupMetadataReader metadata;
+    /** The restorable moments, grouped into segments: consecutive moments of one file that need the same runs. */
     private final Timeline timeline;
 
     private BackupFolder(Path folder, Map<Path, MomentFile> cachedMomentFiles, Set<Path> damagedFiles)
@@ -78,7 +79,7 @@ public final class BackupFolder {
         }
     }
 
-    /** For a folder without read permission, both this and {@link #isBackup} are false. */
+    /** Whether the path is certainly not a backup. For a folder without read permission, both this and {@link #isBackup} are false. */
     public static boolean isKnownNotBackup(Path folder) {
         return !isBackup(folder)
                 && (Files.notExists(folder.resolve(BackupHeader.FILE_NAME)) || Files.isRegularFile(folder));
@@ -161,7 +162,8 @@ public final class BackupFolder {
     }
 
     /**
-     * The time of the latest restorable periodic moment, if the given process recorded it. Only the file ID can show that, not the time.
+     * The time of the latest restorable periodic moment; empty unless the backup process with this ID recorded it. All file IDs of a
+     * process share a tag.
      */
     public Optional<Instant> latestTimeOfSession(FileId sessionId) {
         return timeline.lastPeriodic()
@@ -248,11 +250,13 @@ public final class BackupFolder {
         return metadata.namedMomentFiles.stream().anyMatch(file -> file.name().equals(name));
     }
 
-    /** In the order in which they were taken. */
+    /** The restorable periods, in recording order. */
     public List<Period> periods() {
         List<Period> periods = new ArrayList<>();
         List<BackupRun> periodRuns = List.of();
         for (Timeline.Segment segment : timeline.periodicSegments()) {
+            // A segment extends the period if no gap precedes it, and it shares a run with the period's first segment.
+            // Sizes are filled in at the end.
             boolean continuesPeriod = segment.gapReason() == null && !Collections.disjoint(segment.runs(), periodRuns);
             RecordedMoment first = continuesPeriod ? periods.remove(periods.size() - 1).first : segment.first();
             periods.add(new Period(first, segment.last(), 0));

@@ -67,6 +67,7 @@ final class BackupMetadataReader {
             readMoments(file.getValue(), file.getKey(), "", periodicMomentFiles);
         }
         for (Path file : PrivateFiles.list(folder.resolve(MomentFile.NAMED_FOLDER))) {
+            // The file name is NAME@ID. A name without an ID gets ID 0.
             String[] parts = file.getFileName().toString().split("@", 2);
             FileId id = FileId.parse(parts.length == 1 ? "0" : parts[1], "");
             if (id != null && MomentFile.NAME_PATTERN.matcher(parts[0]).matches()) {
@@ -89,7 +90,10 @@ final class BackupMetadataReader {
         dropPartialCopies();
     }
 
-    /** An uploaded copy may have a file twice: whole, and as far as an older copy of the folder had it. */
+    /**
+     * Drops the shorter of two moment files that begin with the same moment. An uploaded backup has both if an older copy of the folder
+     * uploaded its incomplete version too.
+     */
     private void dropPartialCopies() {
         for (int i = periodicMomentFiles.size() - 1; i > 0; i--) {
             MomentFile before = periodicMomentFiles.get(i - 1);
@@ -124,6 +128,10 @@ final class BackupMetadataReader {
         }
     }
 
+    /**
+     * Reads a run's index files, newest first. Each process that wrote to the run may have left one. An index is skipped if a newer index
+     * continues it.
+     */
     private void readRun(int shard, FileId id, Path run) throws IOException {
         List<Path> indexPaths = RunIndex.listIndexFiles(run);
         listAndTrackIds(run, RunIndex.PREFIX);
@@ -153,6 +161,10 @@ final class BackupMetadataReader {
         }
     }
 
+    /**
+     * Records damage for each file that the header requires and that is missing or too short, unless the folder was merely copied while the
+     * backup ran.
+     */
     private void checkRequiredFiles() throws IOException {
         Map<Path, Long> sizes = new HashMap<>();
         Stream.concat(periodicMomentFiles.stream(), namedMomentFiles.stream())
@@ -164,7 +176,8 @@ final class BackupMetadataReader {
             BackupHeader.RequiredFile required = entry.getValue();
             boolean isIndex = entry.getKey().startsWith(BackupRun.SHARD_PREFIX);
             Long size = sizes.get(path);
-            // An editor may have made it longer, and each line has its checksum.
+            // An index may have been replaced by a newer one. A moment file may be longer than listed, as when an
+            // editor has changed its line endings; each line has its own checksum.
             if (isIndex ? hasSameOrNewerIndex(path) : size != null && size >= required.sizeBytes()) {
                 continue;
             }

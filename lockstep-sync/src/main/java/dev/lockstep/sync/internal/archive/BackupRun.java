@@ -29,7 +29,10 @@ public final class BackupRun {
     private final FileId id;
     private final RunIndex index;
     private final boolean isNewest;
-    /** The files listed in the index. In a copy of a running backup the list may end earlier, with a file that was still open. */
+    /**
+     * The files listed in the index: number 0 is the snapshot, and the others are increments. If the folder was copied while the backup
+     * ran, the list may end earlier, with a file that was still open.
+     */
     private final List<RunFile> files = new ArrayList<>();
 
     private final List<RunFile> completeFiles = new ArrayList<>();
@@ -50,6 +53,8 @@ public final class BackupRun {
         this.id = id;
         this.index = index;
         this.isNewest = isNewest;
+        // Find the first damaged file. A file that is short only because it was copied while being written counts as
+        // open, and ends the run.
         String firstDamage = null;
         RunFile damaged = null;
         for (RunFile file : index.files()) {
@@ -69,6 +74,8 @@ public final class BackupRun {
         }
         this.damage = firstDamage;
         this.end = lastFile().isClosed() ? lastFile().closedEnd() : findOpenIncrementEnd();
+        // Without damage, the whole run is intact. With a damaged snapshot, nothing is. Otherwise the run is intact up
+        // to the damage.
         this.intactEnd = damaged == null
                 ? end
                 : damaged.number() == 0
@@ -103,7 +110,10 @@ public final class BackupRun {
         return files.get(files.size() - 1);
     }
 
-    /** A copy of a running backup may lack the open increment, or its end. */
+    /**
+     * Finds how far the open increment is complete. If the file is missing or has nothing complete, as may happen in a copy of a running
+     * backup, the result has the previous file's end offset and 0 bytes.
+     */
     private EndMarker findOpenIncrementEnd() throws IOException {
         RunFile openFile = lastFile();
         long size = PrivateFiles.size(openFile.uncompressedPath());
@@ -116,6 +126,7 @@ public final class BackupRun {
         } else if (openFile.hasMarkers()) {
             marker = EndMarker.findLast(openFile.uncompressedPath());
         } else if (indexed != null && indexed.bytes() <= size) {
+            // Increments of backup format 1 have no markers, so the index records their end.
             marker = indexed;
         } else if (size > 0) {
             marker = IncrementScanner.scanTo(openFile, size, Long.MAX_VALUE).lastMarker();
@@ -189,6 +200,7 @@ public final class BackupRun {
 
     /** Whether a writer can append to this run: it is complete, and ends with one of these replication IDs. */
     public boolean canResume(Set<String> replicationIds) {
+        // To resume, the writer must know which database the stream has selected; -1 means unknown.
         boolean knowsDatabase = end.database() >= 0 && (index.openIncrementEnd() != null || !index.isFormat1());
         return isNewest
                 && damage == null
@@ -201,6 +213,7 @@ public final class BackupRun {
         return position.offset() <= end.offset() && index.isOnLineage(position);
     }
 
+    /** Whether the position is in the intact part of the stream, under one of this run's replication IDs. */
     boolean contains(Position position) {
         return position.offset() <= intactEndOffset() && index.isOnLineage(position);
     }
@@ -263,7 +276,10 @@ public final class BackupRun {
                         + " is missing, or does not list the files of its run. Only a plain server needs it; restore --into writes a new one";
     }
 
-    /** When the backup wrote the last closed file that ends at an offset or before it, or else its end. */
+    /**
+     * Estimates when the backup wrote an offset. The time is known for the end of the run and the end of its intact part. For other
+     * offsets, this is the time of the last file that was closed at or before the offset.
+     */
     Instant writtenAt(long offset) {
         if (offset >= end.offset()) {
             return writtenAt();
@@ -305,7 +321,7 @@ public final class BackupRun {
         }
     }
 
-    /** The last end of a closed file that meets a condition, or else that of the snapshot. */
+    /** The end marker of the last closed increment that meets the condition, or else the end of the snapshot. */
     private EndMarker lastClosedFileEnd(Predicate<EndMarker> condition) {
         return files.stream()
                 .filter(file -> file.number() == 0

@@ -22,9 +22,9 @@ import java.util.zip.GZIPOutputStream;
 
 /** Compresses the files that a backup has finished writing, and runs the user's upload command once for each. Confined to one thread. */
 public final class ClosedFileUploader {
-    /* A log in the folder lists the uploaded files, so a restart neither repeats nor skips one. Data files go first, then their indexes and
-     * the moment files (the recorded restore points), and the header last. So the uploaded copy never lists a closed file long before it
-     * has it. */
+    /* A log in the folder lists the uploaded files, so a restart neither repeats nor skips an upload. Files are uploaded before the
+     * metadata that refers to them: first the data files of each run (a shard's snapshot and the writes after it), then the runs' indexes,
+     * then the moment files (the recorded restore points), and the header last. */
 
     private static final String UPLOAD_LOG_FILE = ".handed";
     private static final Duration COMMAND_TIMEOUT = Duration.ofHours(6);
@@ -35,13 +35,16 @@ public final class ClosedFileUploader {
     }
 
     private final Path folder;
-    private boolean wasDelayed;
+    private boolean hadSlowUpload;
     private final boolean compresses;
     private final List<String> command;
     private final Clock clock;
     private final SlowUploadListener slowUploadListener;
+    /** The lines of the upload log, each a relative path and a version of that file. */
     private final Set<String> uploadedEntries = new HashSet<>();
+    /** The entries of the files seen in the current pass. All others are pruned from the log. */
     private final Set<String> currentEntries = new HashSet<>();
+
     private UploadStatus status;
 
     /**
@@ -64,6 +67,7 @@ public final class ClosedFileUploader {
         String commandChecksum = ChecksummedText.checksum(String.join("\0", command));
         UploadStatus previous = UploadStatus.read(folder).orElse(null);
         boolean isSameCommand = previous != null && previous.commandChecksum().equals(commandChecksum);
+        // The stored status carries over only if the command is unchanged.
         this.status = previous != null && isSameCommand
                 ? new UploadStatus(
                         commandChecksum,
@@ -105,7 +109,7 @@ public final class ClosedFileUploader {
                 .toList();
         try {
             currentEntries.clear();
-            wasDelayed = false;
+            hadSlowUpload = false;
             for (RunFile file : dataFiles) {
                 uploadOnce(file.actualPath());
             }
@@ -117,8 +121,9 @@ public final class ClosedFileUploader {
                     .toList()) {
                 uploadOnce(file.path());
             }
-            // After a slow upload, the header may list files that this call has not seen.
-            if (!wasDelayed || status.restorableUntil() == null) {
+            // During a slow upload, the header may have been rewritten to list files that this pass has not uploaded.
+            // It then waits for the next pass, unless nothing restorable has been uploaded yet.
+            if (!hadSlowUpload || status.restorableUntil() == null) {
                 uploadOnce(folder.resolve(BackupHeader.FILE_NAME));
             }
         } catch (IOException e) {
@@ -127,6 +132,7 @@ public final class ClosedFileUploader {
             }
             throw e;
         }
+        // Record the latest time that the closed, and now uploaded, files can restore.
         updateStatus(status.withSuccess(backup.timeline(BackupRun::containsInClosedFiles, closedMomentFiles)
                 .latest()
                 .map(segment -> segment.last().time())
@@ -143,6 +149,10 @@ public final class ClosedFileUploader {
         }
     }
 
+    /**
+     * Uploads a run's index and AOF manifest. If the index is uploaded under a different name, a temporary copy with that name is written
+     * first.
+     */
     private void uploadIndex(RunIndex index) throws IOException, InterruptedException {
         Path copy = index.uploadPath();
         String version = ChecksummedText.checksum(index.toLines().toString());
@@ -222,7 +232,7 @@ public final class ClosedFileUploader {
             while (waited.compareTo(COMMAND_TIMEOUT) < 0
                     && !process.waitFor(warningInterval.toMillis(), TimeUnit.MILLISECONDS)) {
                 waited = waited.plus(warningInterval);
-                wasDelayed = true;
+                hadSlowUpload = true;
                 slowUploadListener.onSlowUpload(command.get(0) + " " + name + " has run for " + waited.toSeconds()
                         + " s, and other files wait for it. It is stopped after six hours");
             }

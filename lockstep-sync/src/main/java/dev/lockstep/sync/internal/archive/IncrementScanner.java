@@ -90,9 +90,12 @@ final class IncrementScanner {
         return flush != null && flush.position < intactBytes ? flush : null;
     }
 
+    /** Reads up to the first marker at or after {@code targetOffset}. A unit counts as intact only once a later marker has verified it. */
     private void find(long lengthBytes, long targetOffset, Instant until) throws IOException {
-        long lastUnitEnd = 0;
+        // The file position after the last unit that ends at or before targetOffset.
+        long lastUnitEndPosition = 0;
         long offset = file.startOffset();
+        // The value of the #OFFSET line before the current unit; -1 if there is none.
         long statedOffset = -1;
         boolean inTransaction = false;
         while (position < lengthBytes) {
@@ -105,7 +108,7 @@ final class IncrementScanner {
                     return;
                 }
                 lastMarker = marker;
-                intactBytes = lastUnitEnd;
+                intactBytes = lastUnitEndPosition;
                 if (marker.offset() >= targetOffset) {
                     return;
                 }
@@ -121,11 +124,14 @@ final class IncrementScanner {
                 if (inTransaction || name.equalsIgnoreCase("SELECT")) {
                     continue;
                 }
+                // The unit is complete.
                 offset = statedOffset >= 0 ? statedOffset : offset;
                 statedOffset = -1;
-                lastUnitEnd = offset > targetOffset ? lastUnitEnd : position;
+                lastUnitEndPosition = offset > targetOffset ? lastUnitEndPosition : position;
+                // Files of backup format 1 have no markers. Each complete unit counts as intact, and gets a synthetic
+                // marker without database or time.
                 if (!file.hasMarkers()) {
-                    intactBytes = lastUnitEnd;
+                    intactBytes = lastUnitEndPosition;
                     lastMarker = new EndMarker(offset, -1, Instant.EPOCH, position);
                     if (offset > targetOffset) {
                         return;

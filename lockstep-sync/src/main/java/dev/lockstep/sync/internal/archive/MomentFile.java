@@ -49,7 +49,7 @@ record MomentFile(
 
     private static final int INITIAL_READ_BYTES = 4 << 10;
 
-    /** The moments of a file up to its first damage, which is null if there is none. */
+    /** The moments of a file up to its first damaged line. {@code damage} describes that line, and is null if the file is intact. */
     record Content(List<RecordedMoment> moments, @Nullable String damage) {}
 
     /**
@@ -61,6 +61,7 @@ record MomentFile(
     static @Nullable MomentFile read(Path path, FileId id, String name) throws IOException {
         long sizeBytes = Files.size(path);
         ChecksummedText.checkFileSize(sizeBytes);
+        // Parse ever longer prefixes of the file until one contains the first moment.
         LineParser parser = new LineParser(path, id);
         for (long readBytes = INITIAL_READ_BYTES; parser.moments.isEmpty(); readBytes *= 8) {
             parser = new LineParser(path, id);
@@ -77,6 +78,8 @@ record MomentFile(
             }
         }
         RecordedMoment first = parser.moments.get(0);
+        // Parse the last moment from the file's tail, allowing 100 bytes per shard. The tail's first line may be
+        // partial, and is skipped.
         long from = Math.max(
                 0, sizeBytes - INITIAL_READ_BYTES - 100L * first.shards().size());
         String tail = readLatin1(path, from, sizeBytes);
@@ -186,6 +189,7 @@ record MomentFile(
                     isAfterMoment = false;
                 }
                 String[] fields = ChecksummedText.splitFields(line, 3);
+                // A template: each moment line supplies the offset and the key count (-1 if unknown).
                 shards.add(new RecordedMoment.ShardState(new Position(fields[1], 0), ShardSlots.parse(fields[2]), -1));
             } else if (line.startsWith(GAP_PREFIX)) {
                 gapReason = line.substring(GAP_PREFIX.length());

@@ -101,6 +101,7 @@ public final class MomentLog {
         Path closing = currentFile;
         if (closing != null) {
             currentFile = null;
+            // Advance past the closed file's ID. With EPOCH, the number grows by exactly one.
             firstOpenId = firstOpenId.next(Instant.EPOCH);
             PrivateFiles.force(closing);
         }

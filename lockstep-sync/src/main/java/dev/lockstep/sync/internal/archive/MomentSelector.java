@@ -28,7 +28,9 @@ import org.jspecify.annotations.Nullable;
  * Selects the moment (recorded point in time) of a backup to restore: the latest, or by time or name. Each method throws
  * {@link OperatorNeededException} if the backup lacks the moment; the message names the nearest ones. Immutable.
  *
- * <p>A run is a shard's snapshot and the writes after it. A segment is a sequence of restorable moments that need the same runs.
+ * <p>A run is a shard's snapshot and the writes after it. A segment is a sequence of restorable moments that need the same runs. Periodic
+ * moments are recorded every second, and have an empty name. Named moments are either exact (consistent across shards), or precede an
+ * incident (a key loss at the source). A salvage is the fallback that restores each shard separately, as far as its data goes.
  */
 public final class MomentSelector {
     private static final String SALVAGE_HINT = ". As a last resort, --salvage restores each shard as far as it goes";
@@ -90,18 +92,19 @@ public final class MomentSelector {
 
     private RestorePoint latest(boolean warnsOfDamage) {
         return searchOrSalvage(Instant.MAX, () -> {
-            Timeline.Segment last = timeline.latest()
+            Timeline.Segment lastSegment = timeline.latest()
                     .orElseThrow(() -> missingMoment(
                             backup.damage().isEmpty() ? "has no moment yet" : "has no sound moment", null, List.of()));
-            Instant time = last.last().time();
-            if (mayDamageHideLaterMoment(last)) {
+            Instant time = lastSegment.last().time();
+            if (mayDamageHideLaterMoment(lastSegment)) {
                 throw new MomentMissingException(errorPrefix("may have lost its latest moments")
                         + "The latest that it can restore is " + time + ": choose that with --until" + salvageHint());
             }
             List<String> warnings = new ArrayList<>();
-            Instant lastActivity = lastActivityTime(last);
+            Instant lastActivity = lastActivityTime(lastSegment);
             if (lastActivity.isAfter(time.plus(MomentLimits.READER_GAP_THRESHOLD))) {
                 if (allowsSalvage) {
+                    // Makes searchOrSalvage fall back to a salvage, which may reach further.
                     throw new MomentMissingException("");
                 }
                 warnings.add("The backup ran until " + lastActivity + ", but its latest sound moment is " + time
@@ -114,37 +117,42 @@ public final class MomentSelector {
                 warnings.add("The backup has damage that this moment does not need: "
                         + backup.damage().get(0));
             }
-            keyLossWarning(last.last()).ifPresent(warnings::add);
-            return toRestorePoint(new Match(last, last.last()), warnings);
+            keyLossWarning(lastSegment.last()).ifPresent(warnings::add);
+            return toRestorePoint(new Match(lastSegment, lastSegment.last()), warnings);
         });
     }
 
     /** When the backup last recorded a moment or a write. */
-    private Instant lastActivityTime(Timeline.Segment last) {
+    private Instant lastActivityTime(Timeline.Segment lastSegment) {
         return Stream.concat(
                         Stream.of(backup.lastMomentTime()),
                         backup.runs().stream()
-                                .filter(run ->
-                                        last.runs().contains(run) || mayHaveLaterWrites(run.shard(), run.id(), last))
+                                .filter(run -> lastSegment.runs().contains(run)
+                                        || mayHaveLaterWrites(run.shard(), run.id(), lastSegment))
                                 .filter(run -> !run.index().isFormat1())
                                 .map(BackupRun::writtenAt)
-                                .filter(time -> time.isAfter(last.last().time().plus(MomentLimits.MAX_WRITE_DELAY))))
+                                .filter(time ->
+                                        time.isAfter(lastSegment.last().time().plus(MomentLimits.MAX_WRITE_DELAY))))
                 .max(Comparator.naturalOrder())
                 .orElseThrow();
     }
 
-    private boolean mayDamageHideLaterMoment(Timeline.Segment last) throws IOException {
+    /**
+     * Whether a later moment might be restorable without the damage. That is so if the header is damaged, if ignoring damaged data files
+     * yields another latest moment, or if the damage is in a run or moment file that may hold later data.
+     */
+    private boolean mayDamageHideLaterMoment(Timeline.Segment lastSegment) throws IOException {
         if (backup.damage().isEmpty()) {
             return false;
         }
         Timeline.Segment latestIfUndamaged = backup.timeline(
                         BackupRun::containsIgnoringDamage, backup.metadata().periodicMomentFiles)
                 .latest()
-                .orElse(last);
-        if (backup.header().damage() != null || !latestIfUndamaged.last().equals(last.last())) {
+                .orElse(lastSegment);
+        if (backup.header().damage() != null || !latestIfUndamaged.last().equals(lastSegment.last())) {
             return true;
         }
-        MomentFile file = timeline.lastPeriodic().orElse(last).file();
+        MomentFile file = timeline.lastPeriodic().orElse(lastSegment).file();
         for (BackupMetadataReader.DamagedPath damage : backup.metadata().damage) {
             Path relativePath = backup.folder().relativize(damage.path());
             String topFolder = relativePath.getName(0).toString();
@@ -153,8 +161,8 @@ public final class MomentSelector {
             FileId id = FileId.parse(name, shard == null ? "" : BackupRun.RUN_PREFIX);
             boolean hides;
             if (shard != null && id != null) {
-                hides = backup.lastMomentTime().isAfter(last.last().time())
-                        && mayHaveLaterWrites((int) shard.number(), id, last);
+                hides = backup.lastMomentTime().isAfter(lastSegment.last().time())
+                        && mayHaveLaterWrites((int) shard.number(), id, lastSegment);
             } else {
                 hides = topFolder.equals(MomentFile.PERIODIC_FOLDER) && (id == null || id.compareTo(file.id()) >= 0);
             }
@@ -174,11 +182,15 @@ public final class MomentSelector {
 
     /** A warning if an earlier moment has far more keys: after a loss, or after an empty server has replaced the source. */
     private Optional<String> keyLossWarning(RecordedMoment latest) {
+        // "Far more" is over twice as many plus a margin. If the latest moment has no keys, any named moment with keys
+        // qualifies.
         Predicate<Timeline.Segment> hasFarMoreKeys = segment -> latest.keyCount() >= 0
                 && segment.last().keyCount()
                         > (latest.keyCount() == 0 && !segment.file().name().isEmpty()
                                 ? 0
                                 : 2 * latest.keyCount() + RecordedIncident.SMALL_KEY_COUNT);
+        // Prefer a pinned moment, which the backup keeps because it precedes a major loss. Otherwise take the last
+        // periodic one.
         Optional<Timeline.Segment> pinned =
                 Retention.pinned(timeline).stream().filter(hasFarMoreKeys).findFirst();
         return Stream.concat(pinned.stream(), timeline.periodicSegments().stream())
@@ -194,10 +206,10 @@ public final class MomentSelector {
     }
 
     /**
-     * The latest moment that is not after a time. A time in a gap, before the first moment or after the last one is refused, and so
-     * is a second whose moment came too late. {@link MomentLimits} explains both.
+     * The latest moment at or before a time. A time in a gap, before the first moment or after the last one is refused, and so is a second
+     * whose moment was recorded too late (see {@link MomentLimits}).
      *
-     * @param occurrence which one is meant if the time came several times, from 1; 0 to refuse such a time
+     * @param occurrence chooses among several moments with this time, counting from 1; 0 refuses an ambiguous time
      */
     public RestorePoint at(Instant time, int occurrence) {
         return searchOrSalvage(time, () -> {
@@ -206,6 +218,7 @@ public final class MomentSelector {
             for (Timeline.Segment covering : segmentsAt(time)) {
                 List<RecordedMoment> moments = covering.readMoments();
                 moments.forEach(moment -> nearbyTimes.add(moment.time()));
+                // A damaged line has ended the file's readable moments before the requested time.
                 if (moments.isEmpty()
                         || (time.isAfter(nearbyTimes.get(nearbyTimes.size() - 1))
                                 && moments.get(moments.size() - 1)
@@ -222,6 +235,7 @@ public final class MomentSelector {
                         .reduce((earlier, later) -> later)
                         .ifPresent(moment -> matches.add(new Match(covering, moment)));
             }
+            // Unless the time is ambiguous, prefer an exact moment that is at least as close to it.
             if (matches.size() < 2) {
                 Instant since = matches.isEmpty() ? time : matches.get(0).moment.time();
                 timeline.exactSegments()
@@ -308,6 +322,7 @@ public final class MomentSelector {
                         recordedTime.get(),
                         List.of());
             }
+            // If several key losses have this name, the first is the default.
             boolean areLosses =
                     matches.stream().allMatch(match -> match.segment.file().incident() != null);
             Match chosen = selectOccurrence(matches, name, areLosses ? Math.max(1, occurrence) : occurrence);

@@ -127,8 +127,10 @@ final class PrivateFiles {
     }
 
     /**
-     * Whether a file is short or missing only because the folder was copied while the backup ran, and the file was copied before the list
-     * that names it. Real truncation or deletion leaves a later modification time on the file or its folder.
+     * Whether a file is short or missing only because the folder was copied while the backup ran.
+     *
+     * <p>In such a copy, a short file was last modified before the backup completed it, and the folder of a missing file before the backup
+     * created it. Real truncation or deletion leaves a later modification time.
      */
     static boolean wasCopiedWhileRunning(Path file, Instant earliestCreation, Instant earliestCompletion)
             throws IOException {

@@ -31,7 +31,10 @@ public final class Retention {
 
     private static final String RELEASED_SUFFIX = ".released";
 
-    /** How well the start of a loss is known, best first. */
+    /**
+     * How precisely the start of a key loss is known, best first. If the start is uncertain, the backup names several candidate moments for
+     * one loss.
+     */
     private enum Precision {
         SECONDS,
         MINUTES,
@@ -93,8 +96,11 @@ public final class Retention {
     }
 
     /**
-     * The moments that are exempt from expiry: for each level of precision, those before the largest loss known at least that precisely. A
-     * daily decline by half counts as a loss and begins at the peak, so with a single level it would displace all others.
+     * The pinned moments, which never expire. For each {@link Precision}, these are the candidate moments of the largest loss whose start
+     * is known at least that precisely.
+     *
+     * <p>Pinning only the largest loss would not do. A normal daily decline by half also counts as a loss, and begins at the peak key
+     * count, so it would displace every real one.
      */
     static List<Timeline.Segment> pinned(Timeline timeline) {
         return Stream.of(Precision.values())
@@ -104,7 +110,7 @@ public final class Retention {
                 .toList();
     }
 
-    /** Of the unreleased moments that precede the loss of most keys, the one with the highest key count. */
+    /** The moment with the highest key count among those that precede a loss of most keys, and that the user has not unpinned. */
     private static Optional<Timeline.Segment> largestLoss(Timeline timeline, Precision minPrecision) {
         return timeline.namedSegments().stream()
                 .filter(segment -> mayBePinned(segment.file())
@@ -187,6 +193,7 @@ public final class Retention {
                 .collect(Collectors.toSet());
         Map<String, BackupHeader.RequiredFile> requiredFiles = new HashMap<>();
         for (MomentFile file : upcoming.keptMomentFiles) {
+            // A periodic (unnamed) file is listed once it is closed, and a named one once it is restorable.
             if (file.name().isEmpty()
                     ? file.id().compareTo(firstOpenId) < 0
                     : restorableNamedFiles.contains(file.path())) {

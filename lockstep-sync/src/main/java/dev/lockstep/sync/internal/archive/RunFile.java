@@ -107,7 +107,10 @@ record RunFile(
         }
     }
 
-    /** Whether it fails its checksum. An increment of format 1 never does: only a load can find out where its damage begins. */
+    /**
+     * Whether the file fails its SHA-256 check, or cannot be read. Always false for an increment of backup format 1 (no '-' in its name),
+     * since only a load can find where its damage begins.
+     */
     static boolean failsChecksum(ServerFiles.Part part) {
         if (part.sha256() == null || part.path().getFileName().toString().matches("[^-]*\\.aof")) {
             return false;

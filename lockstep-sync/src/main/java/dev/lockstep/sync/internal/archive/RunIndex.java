@@ -57,7 +57,10 @@ record RunIndex(
         }
     }
 
-    /** The files that are indexes of a run, oldest first. An uploaded copy has one for each process. */
+    /**
+     * The index files of a run, oldest first. An uploaded backup has one for each process. If there is none, returns the format 1 name or a
+     * placeholder, which the caller can report as missing.
+     */
     static List<Path> listIndexFiles(Path run) throws IOException {
         Collection<Path> indexFiles = FileId.listFiles(run, PREFIX).values();
         FileId id = FileId.parse(run.getFileName().toString(), BackupRun.RUN_PREFIX);
@@ -130,7 +133,7 @@ record RunIndex(
     private static RunIndex readFormat1(Path path, Instant startedAt, List<Position> lineage, String[] endFields)
             throws IOException {
         Path run = Objects.requireNonNull(path.getParent());
-        EndMarker openIncrementEnd = parseMarker(
+        EndMarker recordedEnd = parseMarker(
                 endFields[1], endFields[2], Files.getLastModifiedTime(path).toInstant(), endFields[4]);
         List<RunFile> files = new ArrayList<>();
         try {
@@ -147,8 +150,8 @@ record RunIndex(
                 String sha256 = pairs.get("sha256");
                 if (sha256 != null) {
                     long offset = ChecksummedText.parseNumber(pairs.getOrDefault("endoffset", ""));
-                    int database = offset == openIncrementEnd.offset()
-                            ? openIncrementEnd.database()
+                    int database = offset == recordedEnd.offset()
+                            ? recordedEnd.database()
                             : 0; // only the last one is ever continued
                     file = file.asClosed(
                             new EndMarker(
@@ -161,10 +164,12 @@ record RunIndex(
                 files.add(file);
             }
             RunFile last = files.get(files.size() - 1);
-            // The writer lists an increment before this file names it, and a copy may have either from an earlier time.
+            // The end line and the manifest are written separately, so they may disagree. If the line refers to the
+            // open increment, it gives that increment's end. If only the offsets match, the line is used with a length
+            // of 0. Otherwise the end is unknown.
             boolean refersToLastFile = ChecksummedText.parseNumber(endFields[3]) == last.number();
-            boolean offsetsMatch = openIncrementEnd.offset()
-                    == (last.isClosed() ? last.closedEnd().offset() : last.startOffset());
+            boolean offsetsMatch =
+                    recordedEnd.offset() == (last.isClosed() ? last.closedEnd().offset() : last.startOffset());
             return new RunIndex(
                     path,
                     startedAt,
@@ -173,13 +178,9 @@ record RunIndex(
                     Set.of(),
                     Map.of(),
                     refersToLastFile && !last.isClosed()
-                            ? openIncrementEnd
+                            ? recordedEnd
                             : offsetsMatch
-                                    ? new EndMarker(
-                                            openIncrementEnd.offset(),
-                                            openIncrementEnd.database(),
-                                            openIncrementEnd.time(),
-                                            0)
+                                    ? new EndMarker(recordedEnd.offset(), recordedEnd.database(), recordedEnd.time(), 0)
                                     : null);
         } catch (OperatorNeededException | IllegalArgumentException e) {
             throw new IllegalArgumentException(
@@ -198,8 +199,8 @@ record RunIndex(
     }
 
     /**
-     * The path of the frozen copy that is uploaded instead of this index; it sorts just before it. The live index could list further
-     * increments by the time the upload reads it, and the upload would lack those.
+     * The path under which a frozen copy of this index is uploaded. Its name sorts just before this index's. The live index is not
+     * uploaded, since it may by then list increments that the upload lacks.
      */
     Path uploadPath() {
         FileId id = FileId.parse(path.getFileName().toString(), PREFIX);
@@ -215,7 +216,8 @@ record RunIndex(
     }
 
     /**
-     * Whether a position lies on the run's lineage, however far the stream is stored. Writes of a former primary after the failover do not.
+     * Whether the run followed the position's replication ID at that offset, whether or not the stream is stored that far. False for writes
+     * that a former primary took after a failover.
      */
     boolean isOnLineage(Position position) {
         for (int i = 0; i < lineage.size(); i++) {

@@ -65,9 +65,13 @@ public final class RunWriter implements AutoCloseable {
     private long offset;
     private int database;
 
-    /** The offset and the database that a reader has at the end of the open increment; -1 if the file must state them first. */
+    /**
+     * The offset that a reader would compute at the end of the open increment, by adding up command lengths. Where that differs from the
+     * stream's offset, an #OFFSET line corrects it. -1 if unknown.
+     */
     private long offsetInFile = -1;
 
+    /** The database selected at the end of the open increment; -1 until its first SELECT. */
     private int databaseInFile = -1;
 
     private RunWriter(BackupRun run, FileId sessionId) throws IOException {
@@ -89,6 +93,7 @@ public final class RunWriter implements AutoCloseable {
         this.lineage = new ArrayList<>(index.lineage());
         lineage.removeIf(from -> from.offset() > offset);
         this.out = openNextIncrement();
+        // The new index is on disk, so the old index and a replaced open increment can be deleted.
         if (!index.path().equals(indexPath())) {
             Files.deleteIfExists(index.path());
         }
@@ -174,6 +179,7 @@ public final class RunWriter implements AutoCloseable {
     /** Resumes at the end of a run, in a new increment. */
     public static RunWriter resume(Path folder, FileId sessionId) throws IOException {
         List<Path> indexes = RunIndex.listIndexFiles(folder);
+        // The writer does not use the run's shard number and ID, so they are placeholders.
         return new RunWriter(
                 new BackupRun(0, sessionId, RunIndex.read(indexes.get(indexes.size() - 1)), true, Set.of()), sessionId);
     }

@@ -55,6 +55,7 @@ final class Salvage {
      * @return null if no snapshot is that old
      */
     static @Nullable RestorePoint findRestorePoint(BackupFolder backup, Instant until) throws IOException {
+        // Step 1: choose the best run of each shard.
         Map<Integer, ShardCandidate> bestByShard = new TreeMap<>();
         for (BackupRun run : allRuns(backup)) {
             ShardCandidate candidate =
@@ -64,6 +65,7 @@ final class Salvage {
                         run.shard(), candidate, (older, newer) -> isOlderBetter(older, newer, until) ? older : newer);
             }
         }
+        // Step 2: assign the slots. If several shards claim a slot, the most recent observation wins.
         List<ShardCandidate> candidates = new ArrayList<>(bestByShard.values());
         candidates.sort(Comparator.comparing(ShardCandidate::slotsObservedAt)
                 .thenComparing(ShardCandidate::completeUntil)
@@ -103,7 +105,8 @@ final class Salvage {
             selected.add(candidate);
             latest = candidate.completeUntil.isAfter(latest) ? candidate.completeUntil : latest;
         }
-        // A candidate ends before newly found damage, so its time is wrong, and another run may reach further.
+        // If reading has revealed new damage, start again: that candidate ends earlier than assumed, and another run
+        // may now reach further.
         List<Path> newlyDamaged = damage.keySet().stream()
                 .filter(file -> RunFile.hasMarkers(file)
                         && !backup.metadata().damagedFiles.contains(file))
@@ -143,7 +146,10 @@ final class Salvage {
         return runs;
     }
 
-    /** Runs overlap, so one may end before the one that it followed. */
+    /**
+     * Whether the older of a shard's two runs restores more. Runs overlap, so the newer may end first. Offsets are compared under the same
+     * replication ID, and times otherwise. A negative intact end offset means an unusable snapshot.
+     */
     private static boolean isOlderBetter(ShardCandidate older, ShardCandidate newer, Instant until) {
         boolean mayEndEarly = newer.run.damage() != null || startedAfter(newer.run, until);
         boolean goesFurther =
@@ -158,8 +164,10 @@ final class Salvage {
     }
 
     /**
-     * Returns null for a run that started after {@code until}, unless an earlier moment lies within it: a snapshot arrives some time after
-     * the server took it.
+     * Determines how far a run can restore its shard without writes after {@code until}.
+     *
+     * <p>Returns null for a run that started after {@code until}, unless an earlier moment lies within it: a snapshot arrives some time
+     * after the server took it.
      */
     private static @Nullable ShardCandidate candidateOf(BackupRun run, List<MomentFile> files, Instant until)
             throws IOException {
@@ -168,6 +176,7 @@ final class Salvage {
         if (startedAfter(run, until) && !isMomentInRun) {
             return null;
         }
+        // Start from the run's intact end, and go back to the last checkpoint marker written by the time limit.
         long end = Math.max(run.startOffset(), run.intactEndOffset());
         long offset = end;
         Instant arrivedAt = run.writtenAt(end);
@@ -180,6 +189,7 @@ final class Salvage {
             return new ShardCandidate(
                     run, offset, estimateCompleteUntil(run, files, offset, arrivedAt), null, Instant.EPOCH);
         }
+        // A moment may prove that further writes happened before the limit, although they arrived after it.
         if (isMomentInRun && last.offset() > offset) {
             offset = Math.min(end, last.offset());
             arrivedAt = run.writtenAt(offset);

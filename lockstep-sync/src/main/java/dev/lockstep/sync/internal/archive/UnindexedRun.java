@@ -41,6 +41,8 @@ record UnindexedRun(int shard, FileId id, Path folder) {
         EndMarker end;
         try (InputStream snapshot =
                 DataFile.openStream(RunFile.withStandardName(folder, 0, 0).uncompressedPath())) {
+            // The snapshot's end: its offset, database 0, its time, and its uncompressed size, which is counted by
+            // reading it.
             end = new EndMarker(
                     origin.position().offset(),
                     0,
@@ -50,6 +52,7 @@ record UnindexedRun(int shard, FileId id, Path folder) {
         List<RunFile> files = new ArrayList<>();
         for (Manifest.Entry entry : entries) {
             RunFile file = RunFile.named(folder, entry.file(), files.size(), end.offset());
+            // File 0 is the snapshot. Each AOF file is scanned to its last checkpoint line (marker).
             if (file.number() > 0) {
                 if (!file.hasMarkers() || Files.notExists(file.actualPath())) {
                     break;

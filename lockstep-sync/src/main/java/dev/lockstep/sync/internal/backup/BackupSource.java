@@ -80,10 +80,10 @@ public final class BackupSource implements AutoCloseable {
     /** Checks that a backup can read the source without harming it, and locks the folder. */
     public BackupArchive openArchive(Path folder, Instant now)
             throws IOException, RetryLaterException, InterruptedException {
-        PsyncSupport offer = PsyncSupport.probe(source, shards(), options.psyncName);
-        if (offer.verdict() == PsyncSupport.Verdict.REFUSED) {
+        PsyncSupport psyncSupport = PsyncSupport.probe(source, shards(), options.psyncName);
+        if (psyncSupport.verdict() == PsyncSupport.Verdict.REFUSED) {
             throw new SyncException(
-                    "A backup needs PSYNC, and " + offer.reason() + ". Grant the user +psync and +replconf."
+                    "A backup needs PSYNC, and " + psyncSupport.reason() + ". Grant the user +psync and +replconf."
                             + " If the service forbids them, copy it to a server of your own with sync, and back that up");
         }
         String clusterNodes = "";
@@ -101,6 +101,7 @@ public final class BackupSource implements AutoCloseable {
         }
         DeploymentIdentity identity = DeploymentIdentity.of(source, clusterNodes);
         BackupArchive.Source descriptor = new BackupArchive.Source(
+                // The URI without credentials and query options.
                 source.deployment().toString().replaceFirst("://[^/]*@", "://").replaceFirst("\\?[^#]*", ""),
                 identity.toString(),
                 identity::isSameAsStored,

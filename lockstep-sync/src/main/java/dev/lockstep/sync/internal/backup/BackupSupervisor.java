@@ -75,6 +75,7 @@ public final class BackupSupervisor {
                 maintenance::onSlowUpload);
     }
 
+    /** Runs the backup until the thread is interrupted or, with {@code once}, until a new moment is restorable. */
     public void backUp(boolean once) throws IOException, InterruptedException {
         archive.lastRead()
                 .latestTime()
@@ -111,6 +112,8 @@ public final class BackupSupervisor {
                 thread.join();
             }
             recorders.stopAll();
+            // A continuous backup ends only by an exception, so it must finish here. The call below is reached only
+            // with once.
             if (!once) {
                 tryMaintenance(this::finish);
             }
@@ -135,7 +138,12 @@ public final class BackupSupervisor {
         Thread.sleep(Math.max(minMillis, Math.min(10 * SECOND_MILLIS, 10 * (clock.millis() - startMillis))));
     }
 
-    /** Returns whether this process has recorded a restorable moment after all snapshots that were due. */
+    /**
+     * Runs one iteration: starts and stops recorders, reports health, rotates files, and updates which runs must be kept.
+     *
+     * @return whether {@code --once} may end: this process has recorded a restorable moment after all snapshots that were due, and the
+     *     check whether the source still gets the application's writes has a result
+     */
     private boolean superviseOnce(StalenessMonitor staleness) throws InterruptedException {
         BackupFolder backup;
         try {
@@ -151,7 +159,10 @@ public final class BackupSupervisor {
         rotateAndRecordIncidents(backup, now);
         boolean awaitsFirstMoment =
                 latest == null && startedAt.plus(MomentLimits.MAX_WRITE_DELAY).isAfter(now);
+        // Nothing may be deleted while a key loss may be undetected, or the moment before it is not yet saved under a
+        // name.
         maintenance.protectRuns(recorders.activeRuns(), incidents.hasUnnamedLoss() || awaitsFirstMoment);
+        // Reset while a snapshot is pending, and also if the clock was set back.
         snapshotPendingAt =
                 recorders.haveCurrentSnapshots() && !snapshotPendingAt.isAfter(now) ? snapshotPendingAt : now;
         return staleness.update(latest, now) && latest != null && latest.isAfter(snapshotPendingAt);
@@ -202,6 +213,7 @@ public final class BackupSupervisor {
         }
     }
 
+    /** Records a moment that is consistent across shards, by pausing writes briefly. */
     private void recordExactMoment(MomentSource momentSource) throws InterruptedException {
         try {
             RecordedMoment moment = momentSource.captureExact();
@@ -232,6 +244,7 @@ public final class BackupSupervisor {
         void run() throws IOException, InterruptedException;
     }
 
+    /** Returns whether the step succeeded. A failure becomes a warning. */
     private boolean tryMaintenance(Step step) throws InterruptedException {
         try {
             step.run();

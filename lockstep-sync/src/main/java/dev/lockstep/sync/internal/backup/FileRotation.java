@@ -21,9 +21,12 @@ final class FileRotation {
     private final RecorderGroup recorders;
     private final Duration interval;
     private Instant closedAt;
+    /** True between the two steps: the moment file is closed, and the writes up to its last moment are still arriving. */
     private boolean waitsForWrites;
+    /** The shards' current snapshot folders at the last rotation. A change means a new snapshot. */
     private List<Path> runsAtClose = List.of();
-    private String nameAtClose = "";
+
+    private String lastMomentNameAtClose = "";
 
     /** @param maxUploadLag by how much an upload may be behind. A third of that time is left for the upload itself */
     FileRotation(MomentLog momentLog, RecorderGroup recorders, Duration maxUploadLag, Instant now) {
@@ -46,12 +49,12 @@ final class FileRotation {
         String lastName = backup.namedMoments().stream()
                 .map(BackupFolder.NamedMoment::name)
                 .filter(name -> !name.startsWith(MomentLog.AUTO_NAME_PREFIX + "-"))
-                .reduce(nameAtClose, (earlier, later) -> later);
+                .reduce(lastMomentNameAtClose, (earlier, later) -> later);
         if (elapsed.compareTo(interval) > 0
                 || !runsAtClose.equals(backup.latestRuns())
-                || !nameAtClose.equals(lastName)) {
+                || !lastMomentNameAtClose.equals(lastName)) {
             runsAtClose = backup.latestRuns();
-            nameAtClose = lastName;
+            lastMomentNameAtClose = lastName;
             closedAt = now;
             waitsForWrites = true;
             momentLog.closeCurrentFile();

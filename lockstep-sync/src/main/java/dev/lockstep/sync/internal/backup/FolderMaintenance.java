@@ -44,8 +44,8 @@ final class FolderMaintenance {
     }
 
     /**
-     * Sets how far this machine's clock is ahead of the source's. A moment expires only when both clocks agree, and none before the first
-     * call. Any thread may call this.
+     * Sets how far this machine's clock is ahead of the source's. A moment expires only when it is old enough by both clocks, so nothing
+     * expires before the first call. Any thread may call this.
      */
     void setClockSkew(Duration skew) {
         clockAhead = skew.isNegative() ? Duration.ZERO : skew;
@@ -105,7 +105,7 @@ final class FolderMaintenance {
         }
 
         void deleteExpired(boolean isUploaded) throws IOException {
-            if (!wasAllowedToDelete || lastRead != backup) { // a later pass, during a slow upload, has decided already
+            if (!wasAllowedToDelete || lastRead != backup) { // if lastRead differs, onSlowUpload has run a newer pass
                 return;
             }
             for (Path run : Retention.deleteExpired(backup, cutoff, protectedRuns)) {

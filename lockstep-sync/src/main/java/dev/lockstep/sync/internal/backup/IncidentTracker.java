@@ -35,6 +35,10 @@ import org.jspecify.annotations.Nullable;
  * Tracks incidents at a backup's source: flushes seen in the replication streams, and key losses seen in the key counts. For each, it
  * stores the preceding moment (restore point) under a name, and tells the user how to restore it. If the start of a loss is uncertain, it
  * names several candidate moments. Thread-safe.
+ *
+ * <p>Incidents are queued, and {@link #recordDueIncidents} stores them a few seconds later. A moment before the loss of most keys may be
+ * <em>pinned</em>, which exempts it from expiry. A <em>clean-up</em> is an apparent loss: a restore into the source has deleted its
+ * temporary (staging) keys.
  */
 final class IncidentTracker {
     /** A flush appears both in the stream and in the key counts. Waiting this long merges the two into one report. */
@@ -46,6 +50,7 @@ final class IncidentTracker {
     /** Parsing a day of moments takes seconds, so a start reads only the recent ones in full. */
     static final Duration FULL_REPLAY_WINDOW = Duration.ofMinutes(30);
 
+    /** Outside that window, only one in this many moments is replayed. */
     static final int REPLAY_STRIDE = 30;
 
     private static final String BEFORE_CLEAN_UP_PREFIX = "before-cleanup";
@@ -66,7 +71,10 @@ final class IncidentTracker {
 
     private record NamedFlush(RecordedMoment moment, RecordedIncident incident) {
 
-        /** The moment before a flush is more precise than one with about as many keys, unless that precedes an earlier step. */
+        /**
+         * Whether this flush's moment makes a candidate from the key counts redundant. It does if it has at least 90% of the candidate's
+         * keys. An EARLIEST candidate from well before the flush is kept, since it may precede an earlier stage of the loss.
+         */
         boolean supersedes(LossCandidate candidate, RecordedMoment other) {
             return moment.keyCount() >= other.keyCount() - other.keyCount() / 10
                     && (candidate != LossCandidate.EARLIEST
@@ -185,6 +193,7 @@ final class IncidentTracker {
             dueFlushes = List.copyOf(pendingFlushes);
             dueLosses = List.copyOf(pendingLosses);
         }
+        // Store one moment for all the flushes, and then the candidates of each loss.
         boolean lostMostKeys = dueLosses.stream().anyMatch(Loss::lostMostKeys);
         RecordedMoment beforeFlush = dueFlushes.isEmpty() ? null : findMomentBefore(dueFlushes, backup);
         NamedFlush namedFlush = null;
@@ -274,7 +283,7 @@ final class IncidentTracker {
             backup.momentOrEarlier(entry.getValue().time(), entry.getValue().keys())
                     .or(() -> backup.periods().stream()
                             .map(BackupFolder.Period::first)
-                            .findFirst()) // it has expired
+                            .findFirst()) // the candidate has expired: use the oldest moment
                     .filter(moment -> !candidates.containsValue(moment))
                     .ifPresent(moment -> candidates.put(entry.getKey(), moment));
         }

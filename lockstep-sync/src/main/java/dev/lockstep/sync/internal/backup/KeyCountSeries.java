@@ -7,7 +7,12 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** A time series of a source's key count, with the searches that find where a drop began. Samples are addressed by index. Not thread-safe. */
+/**
+ * A time series of a source's key count, sampled about once a second, with the searches that find where a drop began. Not thread-safe.
+ *
+ * <p>Every {@code int} parameter and result is a sample index. A <em>step</em> is a fall within about ten seconds. Deletions are
+ * <em>masked</em> if new keys offset them in the count.
+ */
 final class KeyCountSeries {
     /** Consecutive samples that are further apart have a gap between them. */
     private static final long MAX_INTERVAL_MILLIS = 2_000;
@@ -61,7 +66,7 @@ final class KeyCountSeries {
         return get(to).elapsedMillis - get(from).elapsedMillis;
     }
 
-    /** The first sample that is at most this long before another. */
+    /** The first sample that is at most {@code windowMillis} older than the sample {@code before}. */
     int firstIndexWithin(long windowMillis, int before) {
         int first = before;
         while (first > 0 && millisBetween(first - 1, before) <= windowMillis) {
@@ -76,7 +81,8 @@ final class KeyCountSeries {
     }
 
     /**
-     * The start index that maximizes the {@link #excessLoss} up to {@code to}. Pauses and rate changes within the decline do not matter.
+     * Where the count began to fall faster than the given rate: the index that maximizes the {@link #excessLoss} up to {@code to}. Pauses
+     * and rate changes within the decline do not matter.
      */
     int startOfDecline(double keysPerMilli, int from, int to) {
         int start = from;
@@ -193,7 +199,10 @@ final class KeyCountSeries {
         return wasConstant || !hasMostKeysOf(start - 1, start) ? start : start - 1;
     }
 
-    /** Where a drop from a peak may have begun. New keys can outnumber the first deletions, so this precedes recent rises. */
+    /**
+     * Moves the start of a decline back from its peak, to before the count's changes within {@code marginMillis}. New keys can outnumber
+     * the first deletions, so these may have begun while the count still rose.
+     */
     int beforeMaskedDecline(int peak, long marginMillis, int minStart) {
         int start = peak;
         for (int i = peak - 1; i >= minStart && millisBetween(i, peak) <= marginMillis && hasMostKeysOf(i, peak); i--) {
@@ -202,7 +211,7 @@ final class KeyCountSeries {
         return start;
     }
 
-    /** Keeps a safety margin from reaching back before a bulk load. */
+    /** Whether the earlier sample has at least 90% of the later one's keys. This keeps a start from being moved to before a bulk load. */
     private boolean hasMostKeysOf(int earlier, int later) {
         return keysAt(earlier) >= 0.9 * keysAt(later);
     }

@@ -20,10 +20,14 @@ import org.jspecify.annotations.Nullable;
  * thread-safe.
  *
  * <p>A loss is <i>pending</i> once the count is below half of its peak within a day. It is reported when the count stops falling, so that
- * one deletion is one loss. The peak says little about when the loss began, since counts rise and fall by themselves. So a sudden drop is
- * traced back to its start. If the start is ambiguous, the loss gets an earliest and a latest candidate.
+ * one deletion is one loss. The peak says little about when the loss began, since counts rise and fall with normal traffic (the <i>daily
+ * cycle</i>). So the drop is traced back to its start.
  *
- * <p>Positions such as {@code start} and {@code onset} are sample indexes. Rates are in keys per millisecond.
+ * <p>A report suggests up to three moments to restore, its <i>candidates</i>. LAST is right before a sudden drop. EARLIEST and LATEST bound
+ * the start if that is ambiguous.
+ *
+ * <p>Positions, including the results of the {@code before...} methods, are sample indexes. The <i>onset</i> is where the count began to
+ * fall faster than the daily cycle explains. Deletions are <i>masked</i> if new keys offset them. Rates are in keys per millisecond.
  */
 final class LossDetector {
     /** It is no incident if a source takes longer than this to lose half of its keys. */
@@ -132,6 +136,8 @@ final class LossDetector {
         if (isRestart && pending != null && !pending.isRestart) {
             reportIfEnded(Instant.MAX); // the restart is a loss of its own
         }
+        // Three cases: a pending loss continues, a new loss becomes pending, or one shard has lost its keys without
+        // halving the total.
         PendingLoss loss = pending;
         if (loss != null) {
             double minLost = ONGOING_FRACTION_PER_MILLI
@@ -198,6 +204,7 @@ final class LossDetector {
                 counts.shortestDrop(remaining / 4, SUDDEN_DROP_WINDOW, baselineIndex, loss.belowHalfIndex, loss.end);
         int minStart = baselineIndex;
         int onset = findOnset(baselineIndex, loss.end);
+        // If this loss closely follows the previous one, decide whether it is a separate loss.
         if (baselineIndex > 0 && counts.millisBetween(baselineIndex, onset) <= STAGE_WINDOW.toMillis()) {
             int lastOnset =
                     findOnset(counts.firstIndexWithin(STEEP_DROP_WINDOW.toMillis(), baselineIndex), baselineIndex);
@@ -210,6 +217,7 @@ final class LossDetector {
                             counts.lostPerMilli(lastOnset, baselineIndex), counts.lostPerMilli(baselineIndex, loss.end))
                     && (drop == null
                             || isSimilarRate(drop.keysPerMilli(), counts.lostPerMilli(baselineIndex, loss.end)))) {
+                // The previous loss continues at a similar rate.
                 return Optional.empty();
             }
         }
@@ -219,10 +227,12 @@ final class LossDetector {
         if (drop == null) {
             return Optional.of(slowLoss(loss, onset, minStart, 0));
         }
+        // There is a sudden drop. Trace it back to its start.
         double fluctuation = counts.fluctuationRate(drop.from());
         double minRate =
                 Math.min(drop.keysPerMilli() / 3, Math.max(ADJOINING_FRACTION_PER_MILLI * remaining, 2 * fluctuation));
         int start = counts.startOfDrop(drop.from(), minRate, MAX_PAUSE.toMillis(), minStart);
+        // If it reaches back into the previous loss without a pause, it is part of that loss.
         if (minStart > 0
                 && start == minStart
                 && counts.millisBetween(start, start + 1) <= MAX_PAUSE.toMillis()
@@ -268,6 +278,7 @@ final class LossDetector {
         return Math.max(MIN_STEP_KEYS, counts.noiseKeys(before));
     }
 
+    /** Builds the report of a sudden deletion that becomes visible at {@code start}. */
     private Loss deletionLoss(PendingLoss loss, int start, double minRate, int minStart) {
         int last = counts.beforeMaskedDeletions(start, minStart);
         int earliest = Math.min(beforeFirstStage(start, minStart), beforeMaskedStart(start, minRate, minStart));
@@ -281,6 +292,7 @@ final class LossDetector {
         return suddenLoss(loss, earliest, last, isAmbiguous ? latest : last);
     }
 
+    /** Builds the report of a gradual decline. {@code minLatest} is a lower bound for the LATEST candidate; 0 for none. */
     private Loss slowLoss(PendingLoss loss, int onset, int minStart, int minLatest) {
         int earliest = beforePeak(loss);
         int latest = loss.belowHalfIndex - 1;
@@ -313,7 +325,7 @@ final class LossDetector {
         return last;
     }
 
-    /** Goes back by the time for which noise and new keys can hide deletions at a rate. */
+    /** Moves a start back by the time for which noise and new keys could have masked deletions at this rate. */
     private int beforeMaskedStart(int start, double keysPerMilli, int minStart) {
         int from =
                 Math.max(minStart, counts.firstIndexWithin((long) (0.1 * counts.keysAt(start) / keysPerMilli), start));
@@ -321,7 +333,10 @@ final class LossDetector {
         return counts.beforeMaskedDecline(start, (long) (hiddenKeys / keysPerMilli), minStart);
     }
 
-    /** Before the recent steps and declines that exceed the noise; {@code start} if there are none. */
+    /**
+     * The sample before any recent falls that exceed the noise, and so may be earlier stages of the deletion; {@code start} if there are
+     * none.
+     */
     private int beforeFirstStage(int start, int minStart) {
         int from = Math.max(minStart, counts.firstIndexWithin(STAGE_WINDOW.toMillis(), start));
         int onset = findOnset(minStart, start);

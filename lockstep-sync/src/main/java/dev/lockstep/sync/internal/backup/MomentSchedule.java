@@ -21,12 +21,15 @@ final class MomentSchedule {
     /** Newest first. */
     private final Deque<Long> latenciesMillis = new ArrayDeque<>();
 
+    /** How long before the full second the query is sent. */
     private long leadMillis = MIN_LEAD_MILLIS;
 
     /**
-     * Adapts the lead time. On a busy machine one primary replies late and another at once, and an earlier query would make the fast one's
-     * position too old. So a delay counts only if it has lasted a minute, as in a large cluster, or if a round trip explains it: the
-     * network has slowed, or migrating slots need a second query.
+     * Adapts the lead time to the observed latency.
+     *
+     * <p>Short delays are ignored. On a busy machine one primary replies late and another at once, and an earlier query would make the fast
+     * primary's position too old. So the expected latency is the minimum of the recent samples, capped at the last minute's minimum plus
+     * one round trip. That round trip allows for a slower network, or for the second query that migrating slots need.
      *
      * @param latencyMillis the time until the last primary replied
      * @param rtt the round-trip time of the farthest primary

@@ -92,6 +92,12 @@ final class MomentSource implements AutoCloseable {
         return serverTime == null ? Duration.ZERO : Duration.between(serverTime, moment.time());
     }
 
+    /**
+     * Queries all primaries. If slots are migrating and writes are not paused, it queries twice and merges the samples, so that no moving
+     * key is missed.
+     *
+     * @param pauseMillis how long to pause writes; 0 for no pause
+     */
     private RecordedMoment capture(int pauseMillis) throws RetryLaterException, InterruptedException {
         List<ServerConnection> primaries = primaries();
         Instant startedAt = clock.instant();

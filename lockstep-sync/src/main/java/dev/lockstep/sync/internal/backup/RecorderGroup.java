@@ -31,7 +31,9 @@ final class RecorderGroup {
     private static final class Recording {
         final int shardNumber;
         ShardRecorder current;
+        /** Whether a successor with a new snapshot has taken over at least once. */
         boolean renewed;
+        /** The earliest time for another snapshot to replace a run that is damaged or has an unknown command. */
         Instant nextRepairAt = Instant.MIN;
 
         @Nullable
@@ -56,7 +58,10 @@ final class RecorderGroup {
         this.sources = sources;
     }
 
-    /** A primary without slots gets keys before it gets its first slot. */
+    /**
+     * Whether the shard needs a recorder. A reachable primary without slots does, since a migration gives it keys before it owns their
+     * slot.
+     */
     static boolean mayHaveKeys(Shard shard) {
         Node primary = shard.primary();
         return !shard.slots().isEmpty() || (primary != null && primary.reachable());
@@ -123,6 +128,7 @@ final class RecorderGroup {
         return recordingsByShard.values().stream().noneMatch(recording -> recording.shardNumber == shardNumber);
     }
 
+    /** Starts a recorder that resumes {@code run}, or begins with a snapshot if that is null. */
     private ShardRecorder start(Shard shard, int shardNumber, @Nullable Path run) {
         return new ShardRecorder(
                         context, shardNumber, run, (spool, listener) -> sources.create(shard.name(), spool, listener))
@@ -136,7 +142,7 @@ final class RecorderGroup {
                         recording.renewed || (recording.next == null && recording.current.hasCurrentSnapshot()));
     }
 
-    /** Whether one of them may still replace the index of the run that it continues. */
+    /** Whether any recorder is still reopening an existing run, and so may replace that run's index file. */
     boolean isAnyResuming() {
         return recordingsByShard.values().stream().flatMap(Recording::recorders).anyMatch(ShardRecorder::isResuming);
     }
@@ -146,7 +152,7 @@ final class RecorderGroup {
         recordingsByShard.values().stream().flatMap(Recording::recorders).forEach(ShardRecorder::requestRotation);
     }
 
-    /** Whether an error has ended the thread of one of them. */
+    /** Whether an error has ended any recorder's thread. */
     boolean hasAnyDied() {
         return recordingsByShard.values().stream().flatMap(Recording::recorders).anyMatch(ShardRecorder::hasDied);
     }

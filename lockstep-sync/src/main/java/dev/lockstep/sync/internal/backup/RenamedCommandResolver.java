@@ -36,6 +36,7 @@ final class RenamedCommandResolver {
         String name = standardNames.get(streamName);
         if (name == null) {
             try {
+                // The first field of the reply's first entry is the standard name.
                 name = lookup.commandInfo(command.text(0)).element(0).element(0).string();
             } catch (RetryLaterException e) {
                 onUnresolved.run(); // it may answer the next time

@@ -37,8 +37,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Backs up one shard over one PSYNC connection. The connection fills a spool (disk buffer), from which the recorder writes a <em>run</em>:
- * a snapshot followed by increments (AOF files). It starts a new run whenever partial resynchronization is impossible. It has its own
- * thread, and retries after every failure.
+ * a snapshot followed by increments (AOF files). Each full resynchronization begins a new {@link Generation} in the spool, which becomes a
+ * new run. The recorder has its own thread, and retries after every failure.
  */
 final class ShardRecorder {
 
@@ -47,7 +47,7 @@ final class ShardRecorder {
     private static final Duration RETRY_DELAY = Duration.ofSeconds(2);
     private static final Duration MAX_SNAPSHOT_BACKOFF = Duration.ofMinutes(10);
     private static final Duration MAX_BACKOFF_DURING_MIGRATION = Duration.ofMinutes(1);
-    /** The disk is the only limit. */
+    /** Practically no size limit but the disk's, with files of 16 MiB. */
     private static final SpoolLimits SPOOL_LIMITS = new SpoolLimits(1L << 50, 16 << 20);
 
     /**
@@ -76,8 +76,10 @@ final class ShardRecorder {
     private volatile boolean snapshotDue;
     private volatile boolean streaming;
     private volatile boolean hasUnknownCommand;
-    private final AtomicBoolean closeRequested = new AtomicBoolean();
+    private final AtomicBoolean rotationRequested = new AtomicBoolean();
+    /** The replication offset of the last snapshot that this recorder took; -1 if it has taken none. */
     private volatile long snapshotOffset = -1;
+    /** The replication offset up to which the run is on disk; -1 until this recorder has written to it. */
     private volatile long endOffset = -1;
     /** False while the thread writes an increment, which an interrupt would close. Guarded by this. */
     private boolean interruptible = true;
@@ -121,7 +123,7 @@ final class ShardRecorder {
 
     /** Makes the recorder close its current increment within a second. */
     void requestRotation() {
-        closeRequested.set(true);
+        rotationRequested.set(true);
     }
 
     /** Whether it has written to its run, and found that no new one is due. */
@@ -139,7 +141,11 @@ final class ShardRecorder {
         return !stopped && !thread.isAlive();
     }
 
-    /** Whether a later recorder has a run, and this one has either reached that run's snapshot or has stalled. */
+    /**
+     * Whether this recorder can be stopped in favour of its successor. The successor must have its snapshot, and this recorder should have
+     * reached that offset, so that no gap remains. It is not waited for if it has no run, or if the successor is over 1 GiB past its
+     * snapshot or already due for the next.
+     */
     boolean isReplacedBy(ShardRecorder successor) {
         return successor.runFolder != null
                 && (endOffset >= successor.snapshotOffset
@@ -282,10 +288,11 @@ final class ShardRecorder {
                     new CommandStream(generation.stream(), from.offset(), from.database(), Long.MAX_VALUE);
             Instant startedAt = context.clock.instant();
             for (boolean more = true; more && !stopped; ) {
-                boolean replaced = spool.current() != generation;
-                more = !appendUntilCommitDue(stream, writer, generation) || !replaced;
+                boolean hasNewerGeneration = spool.current() != generation;
+                // Continue until a newer generation exists and this one is fully read.
+                more = !appendUntilCommitDue(stream, writer, generation) || !hasNewerGeneration;
                 Instant now = context.clock.instant();
-                writer.commit(now, closeRequested.getAndSet(false));
+                writer.commit(now, rotationRequested.getAndSet(false));
                 streaming = source.state() instanceof SourceState.Streaming state && state.generation() == generation;
                 snapshotDue = writer.isSnapshotDue(context.snapshotInterval, now);
                 endOffset = writer.endPosition().offset();

@@ -38,6 +38,8 @@ final class StalenessMonitor implements AutoCloseable {
     }
 
     /**
+     * Writes the marker if the backup is stale. Deletes it once there is a restore point from after the source was found fresh again.
+     *
      * @param latestRestorable the latest restorable time recorded by this process; null if there is none yet
      * @return false if the verdict is still pending
      */
@@ -51,6 +53,8 @@ final class StalenessMonitor implements AutoCloseable {
                 StaleMarkerFile.write(folder, reason);
                 return true;
             }
+            // A running sync renews a lease in its target. If that lease has only just gone missing, the sync may be
+            // restarting, so the verdict is pending. If the source has not responded, the marker stays as it is.
             if (stoppedCopyDetector.isLeaseMissing() || !stoppedCopyDetector.hasResponded()) {
                 freshSince = null;
                 return !stoppedCopyDetector.isLeaseMissing();

@@ -24,10 +24,10 @@ final class StoppedCopyDetector implements AutoCloseable {
     /** How long a lease may be missing, so that a supervisor can restart the process. */
     static final Duration RESTART_GRACE = Duration.ofSeconds(20);
 
-    /** For a source that is no copy, where each poll counts as a keyspace miss. */
+    /** The poll interval if no sync writes to the source. Each poll then counts as a keyspace miss there. */
     private static final Duration IDLE_INTERVAL = Duration.ofSeconds(5);
 
-    /** For a source that refuses the commands, and logs each refusal. */
+    /** The poll interval if the source refuses the commands, since it logs each refusal. */
     private static final Duration REFUSED_INTERVAL = Duration.ofHours(1);
 
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
@@ -40,6 +40,7 @@ final class StoppedCopyDetector implements AutoCloseable {
         Duration total = Duration.ZERO;
         Duration uptime = Duration.ZERO;
         boolean isDown = true;
+        /** Whether the writer has lost its lease again after a restart. It then stays stale even while it is briefly up. */
         boolean isRepeated;
 
         void update(boolean down, Duration elapsed) {
@@ -62,7 +63,7 @@ final class StoppedCopyDetector implements AutoCloseable {
     private Duration interval = Duration.ZERO;
     private boolean lastPollSucceeded;
     private boolean refused;
-    private boolean wasCopy;
+    private boolean wasSyncTarget;
 
     StoppedCopyDetector(ServerAccess source, Consumer<String> events) {
         this.source = source;
@@ -100,7 +101,10 @@ final class StoppedCopyDetector implements AutoCloseable {
         downtimeByDescription.values().removeIf(downtime -> downtime.uptime.compareTo(STABLE_AFTER) >= 0);
     }
 
-    /** Empty if the source refuses to tell, so that the last verdict stands. */
+    /**
+     * Reads the registered writers. Returns an empty list if the source is unavailable, which resets all downtimes. Returns an empty
+     * Optional if the source refuses the commands, which leaves the last verdict in place.
+     */
     private Optional<List<CopyLiveness.Writer>> readWriters() throws InterruptedException {
         List<Shard> shards = source.shardsWithSlots();
         try {
@@ -110,9 +114,9 @@ final class StoppedCopyDetector implements AutoCloseable {
             lastPollSucceeded = !shards.isEmpty();
             interval = writers.isEmpty() ? IDLE_INTERVAL : Duration.ZERO;
             refused = false;
-            wasCopy = !writers.isEmpty();
+            wasSyncTarget = !writers.isEmpty();
             return Optional.of(writers);
-        } catch (RetryLaterException e) { // a copy cannot renew its lease either, so its grace begins again
+        } catch (RetryLaterException e) { // a sync cannot renew its lease now either, so its grace period restarts
             nodes.close();
             lastPollSucceeded = false;
             interval = Duration.ZERO;
@@ -124,7 +128,7 @@ final class StoppedCopyDetector implements AutoCloseable {
             }
             lastPollSucceeded = true;
             refused = true;
-            interval = wasCopy ? IDLE_INTERVAL : REFUSED_INTERVAL;
+            interval = wasSyncTarget ? IDLE_INTERVAL : REFUSED_INTERVAL;
             return Optional.empty();
         }
     }

@@ -71,6 +71,7 @@ public final class CanonicalForm {
         return switch (command) {
             case SETEX, PSETEX, EXPIRE, PEXPIRE, HEXPIRE, HPEXPIRE -> true;
             case SET, GETEX, HGETEX, HSETEX, MSETEX -> {
+                // Options follow "SET key value", "MSETEX numkeys pairs...", or otherwise the key.
                 int optionsStart = command == ReplicatedCommand.SET
                         ? 3
                         : command == ReplicatedCommand.MSETEX ? Math.toIntExact(2 + 2 * args.number(1)) : 2;
@@ -228,6 +229,7 @@ public final class CanonicalForm {
     }
 
     private static RespCommand fieldsExpireAt(RespCommand args, long expireAtMillis) {
+        // Called only to throw if FIELDS is missing.
         indexOfFields(args, 3);
         return new CommandBuilder("HPEXPIREAT")
                 .add(args, 1)
@@ -268,7 +270,12 @@ public final class CanonicalForm {
         return StreamCommandOptions.withoutOption(args, "LIMIT");
     }
 
-    /** Adds REPLACE, so that the same command from several source shards is not an error. */
+    /**
+     * Adds REPLACE, so that the same command from several source shards is not an error. A RESTORE with the policy FLUSH or REPLACE is
+     * unchanged.
+     *
+     * @param optionFirst whether REPLACE precedes the payload, as in LOAD, or follows it, as in RESTORE
+     */
     private static RespCommand functionWithReplace(RespCommand args, String subcommand, boolean optionFirst) {
         if (!optionFirst && args.argCount() > 3 && !args.argEquals(3, "APPEND")) {
             return args;

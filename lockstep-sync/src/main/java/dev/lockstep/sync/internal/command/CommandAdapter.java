@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  * allowed to be dropped. Commands that need no adaptation go to {@link EffectDecision}. Confined to one thread.
  */
 public final class CommandAdapter {
-    /* A field or member whose time is dropped stays in the target only until the source expires it: the source then replicates an
-     * HDEL or SREM. So the loss shows only once the target runs on its own. */
+    /* A hash field or set member whose expiry time is dropped is still removed from the target, because the source replicates an HDEL or
+     * SREM when it expires. So the loss shows only after the copy has ended. */
 
     /** The RDB format of the Redis 8.12 previews. */
     private static final RdbFormat FIRST_FORMAT_WITH_BITMAPS = new RdbFormat(16);
@@ -46,7 +46,7 @@ public final class CommandAdapter {
         return losses.convertPayload(payload, format);
     }
 
-    /** As {@link EffectDecision#of}. */
+    /** Returns what to do at the target for a command that the source ran at the given epoch time. */
     public CommandEffect effectOf(RespCommand args, int database, long executedAtMillis) {
         ReplicatedCommand command = ReplicatedCommand.of(args);
         try {
@@ -80,7 +80,8 @@ public final class CommandAdapter {
                 case SADDEX, SPEXPIREAT, SPERSIST -> target.supports(command) ? null : withoutMemberExpiry();
                 case XADD -> xadd();
                 case XTRIM -> standardEffect(withoutKeepref(args));
-                // This only sets limits for IDMP and holds no IDs. A payload drops these limits silently too.
+                // XCFGSET only sets limits for IDMP (the deduplication of stream entries), and holds no IDs.
+                // Converting a RESTORE payload also drops these limits silently.
                 case XCFGSET -> target.supports(command) ? null : NO_OP;
                 case XIDMPRECORD -> target.supports(command) ? null : ifLossAllowed(Loss.DUPLICATE_IDS, NO_OP);
                 // The key is copied again, so that its released entries are treated as in a full copy.
@@ -90,7 +91,8 @@ public final class CommandAdapter {
                 case ARSET, ARMSET, ARINSERT, ARRING, ARDEL, ARDELRANGE, ARSEEK -> refusedIfTypeUnknown("an array");
                 case PHSET, PHMSET, PHDEL, PHDELPREFIX, PHPATHDEL -> refusedIfTypeUnknown("a path hash");
                 case VADD, VREM, VSETATTR -> refusedIfTypeUnknown("a vector set");
-                // No client may send these two. Only a payload makes a bitmap; elsewhere a string holds the same bits.
+                // Servers do not accept these two from clients. If the target has the native bitmap type, only RESTORE
+                // can create it, so the key is copied again. Otherwise a plain string holds the same bits.
                 case BITCONVERT -> format.supports(FIRST_FORMAT_WITH_BITMAPS) ? recopyKey() : NO_OP;
                 case BITROAROP -> format.supports(FIRST_FORMAT_WITH_BITMAPS) ? recopyKey() : null;
                 case BLESS -> target.supports(command) ? null : skipBless();
@@ -119,12 +121,14 @@ public final class CommandAdapter {
         /** The elements of an HSETEX or SADDEX, without their time. */
         private CommandEffect withoutExpiry(String name, RespCommand canonical, Loss loss) {
             boolean hasExpiry = canonical.argEquals(2, "PXAT");
+            // The form is: name key [PXAT time | KEEPTTL] FIELDS|MEMBERS count elements...
             int elementsStart = hasExpiry ? 6 : canonical.argEquals(2, "KEEPTTL") ? 5 : 4;
             RespCommand older = new CommandBuilder(name)
                     .add(canonical, 1)
                     .addRemaining(canonical, elementsStart)
                     .build();
-            // SADDEX keeps its ExpectedReply, unlike SADD, since the source may have changed only the time.
+            // The type stays SADDEX, which accepts any reply. SADD would be expected to add a member, but the source
+            // may have changed only an expiry time.
             CommandEffect effect = new CommandEffect.SingleSlot(new SlotCommand(
                     command == ReplicatedCommand.SADDEX ? command : ReplicatedCommand.HSET,
                     older,
@@ -132,7 +136,11 @@ public final class CommandAdapter {
             return hasExpiry ? ifLossAllowed(loss, effect) : effect;
         }
 
-        /** A server accepts IDMP beside an entry's id only from its primary. So the option never goes to the target. */
+        /**
+         * Removes the deduplication option IDMP or IDMPAUTO, which a server accepts with an explicit entry ID only from its primary. The
+         * deduplication ID is sent separately with XIDMPRECORD if possible. Otherwise it is dropped with the user's permission, or the key
+         * is copied again.
+         */
         private CommandEffect xadd() {
             RespCommand xadd = withoutKeepref(args);
             int idmpIndex = StreamCommandOptions.indexOfOption(xadd, "IDMP");
@@ -184,7 +192,10 @@ public final class CommandAdapter {
             return NO_OP;
         }
 
-        /** A shard that imports slots restores its libraries, even if there are none. */
+        /**
+         * For a target without functions: refuses a command that adds a library, and skips the others. An empty FUNCTION RESTORE is skipped
+         * too, since a shard that imports slots always replicates one.
+         */
         private CommandEffect withoutLibraries() {
             boolean adds = command == ReplicatedCommand.FUNCTION_LOAD
                     || (command == ReplicatedCommand.FUNCTION_RESTORE
@@ -206,6 +217,7 @@ public final class CommandAdapter {
                     : new CommandEffect.Refused(AllowedLosses.refusalMessage(command, key(), loss), true);
         }
 
+        /** Returns {@code Unknown}, which makes the caller read the whole key again from the source. */
         private CommandEffect recopyKey() {
             return new CommandEffect.Unknown(args, "the target cannot be sent " + command.commandName());
         }

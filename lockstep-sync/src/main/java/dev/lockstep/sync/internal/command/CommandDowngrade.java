@@ -49,6 +49,8 @@ final class CommandDowngrade {
                 .add(args, 1)
                 .addRemaining(args, fieldsIndex + 2)
                 .build();
+        // HSET alone suffices if there is no expiry to set or keep. There is no equivalent for KEEPTTL if the target
+        // has field expiry (HSET would clear it), nor for PXAT if it has not.
         if (fieldsIndex == 2 || (fieldsIndex == 3 && !supportsFieldExpiry)) {
             return List.of(set);
         } else if (fieldsIndex == 3 || !supportsFieldExpiry) {

@@ -120,6 +120,8 @@ public final class CommandFilter {
             Result recopy = new Result(args, false, null, true);
             return filterTwoKeys(command, args, originSelected, destinationSelected, recopy, recopy);
         }
+        // Used only to build the add and remove commands, so the slots do not matter. The element is null for a list,
+        // whose command does not name it.
         CommandEffect.Transfer transfer = new CommandEffect.Transfer(args, 0, 0);
         byte[] element = transfer.element();
         return filterTwoKeys(

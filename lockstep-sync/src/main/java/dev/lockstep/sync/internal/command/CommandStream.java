@@ -57,7 +57,7 @@ public final class CommandStream {
 
     private int boundCount;
     private boolean inTransaction;
-    /** Where its commands begin, after any PING, SELECT and the like. */
+    /** Where the current unit's commands begin, after any leading control commands. */
     private int commandsStart;
 
     private final List<int[]> commands = new ArrayList<>();
@@ -279,6 +279,7 @@ public final class CommandStream {
 
     private void parseSelect() {
         int index = -1;
+        // Expect exactly one argument of 1 to 9 digits. argBounds[2] is its start, and argBounds[3] its length.
         if (boundCount == 4 && argBounds[3] >= 1 && argBounds[3] <= 9) {
             index = 0;
             for (int i = argBounds[2]; i < argBounds[2] + argBounds[3] && index >= 0; i++) {

@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.command;
 
 /**
- * Computes the {@link CanonicalForm} of commands that end in a {@code FIELDS} or {@code MEMBERS} list. Newer servers also accept options
- * after that list, and replicate them in place. Older servers and the other of Redis and Valkey accept them only before it.
+ * Normalizes commands that end in a {@code FIELDS} or {@code MEMBERS} list, as part of {@link CanonicalForm}. Some newer servers accept
+ * options after that list, and replicate them there. Other versions of Redis and Valkey do not, so the options are moved before the list.
  */
 final class ElementCommandNormalizer {
 
@@ -34,6 +34,7 @@ final class ElementCommandNormalizer {
                 builder.add("KEEPTTL");
                 i++;
             } else if (args.text(i).matches("(?i)[FM]?[NX]X")) {
+                // Drop the conditions NX, XX, FNX, FXX, MNX and MXX.
                 i++;
             } else {
                 throw CanonicalForm.unknownOption(i);

@@ -95,15 +95,16 @@ public record KeySelection(
                 databases, filter, mapping.withStaging(staging), metadataKeys, skippedKeys, assignedSlots);
     }
 
+    /** Whether every key is selected, and none is mapped. */
     public boolean isAll() {
-        return assignedSlots == null && isAllInItsSlots();
+        return assignedSlots == null && isAllIgnoringSlots();
     }
 
-    private boolean isAllInItsSlots() {
+    private boolean isAllIgnoringSlots() {
         return databases.isEmpty() && filter.isAll() && skippedKeys == null && mapping.isIdentity();
     }
 
-    /** Whether it takes every key of the databases that it takes. */
+    /** Whether every key of the selected databases is selected. */
     boolean hasWholeDatabases() {
         return filter.isAll() && skippedKeys == null && assignedSlots == null;
     }
@@ -132,9 +133,12 @@ public record KeySelection(
                 && !MetadataKeys.isMetadataKey(ByteBuffer.wrap(key));
     }
 
-    /** A named copy that shares a database skips the {@link MetadataKeys} in its source: another copy may use the same names. */
+    /**
+     * Applies the include and exclude patterns. A named copy with patterns may share a target database with other copies. It therefore
+     * skips metadata keys found in its source, whose names another copy may use.
+     */
     private boolean matchesPatterns(byte[] key) {
-        return (metadataKeys.isNamed() && !filter.isAll()) ? filter.selectsUserKey(key) : filter.matchesRealName(key);
+        return (metadataKeys.isNamed() && !filter.isAll()) ? filter.selectsUserKey(key) : filter.matchesFinalName(key);
     }
 
     /** Whether a key is selected, and is not a metadata key. */
@@ -331,7 +335,7 @@ public record KeySelection(
     /** The serialized form that is stored in the target to detect a changed selection. Also shown in messages. */
     @Override
     public String toString() {
-        return isAllInItsSlots()
+        return isAllIgnoringSlots()
                 ? "everything"
                 : ("databases="
                         + (databases.isEmpty()

@@ -17,12 +17,14 @@ public final class SelectionOverlap {
 
     /** An example of two keys that would become one, as text for the user; null if there can be none. */
     public static @Nullable String findCollision(KeySelection mine, KeySelection theirs) {
-        int database = sharedDatabase(mine, theirs);
+        int database = sharedTargetDatabase(mine, theirs);
         if (database < 0) {
             return null;
         }
-        for (byte[] myPrefix : keyPrefixes(mine)) {
-            for (byte[] theirPrefix : keyPrefixes(theirs)) {
+        // Two selections collide if one's mapped prefix begins with the other's. So take the longer mapped prefix, and
+        // check whether both selections can produce it.
+        for (byte[] myPrefix : sourceKeyPrefixes(mine)) {
+            for (byte[] theirPrefix : sourceKeyPrefixes(theirs)) {
                 byte[] myMapped = mine.mapping().targetName(myPrefix);
                 byte[] theirMapped = theirs.mapping().targetName(theirPrefix);
                 byte[] targetPrefix = myMapped.length > theirMapped.length ? myMapped : theirMapped;
@@ -43,8 +45,11 @@ public final class SelectionOverlap {
         return null;
     }
 
-    /** The first database of the target that both write to; -1 if there is none. */
-    private static int sharedDatabase(KeySelection mine, KeySelection theirs) {
+    /**
+     * The first target database that both copies write to; -1 if there is none. It suffices to test every number that an option mentions,
+     * for source or target, and one that no option mentions. {@code hasDatabase} takes a target number.
+     */
+    private static int sharedTargetDatabase(KeySelection mine, KeySelection theirs) {
         TreeSet<Integer> candidates = new TreeSet<>();
         for (KeySelection selection : List.of(mine, theirs)) {
             candidates.addAll(selection.databases());
@@ -52,7 +57,7 @@ public final class SelectionOverlap {
                 candidates.addAll(List.of(mapped, selection.mapping().targetDatabase(mapped)));
             }
         }
-        int unmentioned = 0; // stands for all that no option names
+        int unmentioned = 0;
         while (candidates.contains(unmentioned)) {
             unmentioned++;
         }
@@ -63,8 +68,11 @@ public final class SelectionOverlap {
                 .orElse(-1);
     }
 
-    /** Prefixes that cover the selected keys. Each key starts with one that is subject to the same prefix mapping as the key. */
-    private static List<byte[]> keyPrefixes(KeySelection selection) {
+    /**
+     * The source prefixes to test: the literal prefix of each include pattern, and each longer prefix that has its own mapping. For
+     * example, the pattern {@code user:*} and a mapping of {@code user:old:} yield {@code user:} and {@code user:old:}.
+     */
+    private static List<byte[]> sourceKeyPrefixes(KeySelection selection) {
         List<Glob> patterns = selection.filter().include();
         List<byte[]> prefixes = new ArrayList<>();
         for (Glob pattern : patterns.isEmpty() ? List.of(new Glob("*")) : patterns) {

@@ -39,7 +39,10 @@ public final class UnitMapping {
                 unit.startOffset(), unit.endOffset(), commands, databases, unit.databaseAfter(), unit.isTransaction());
     }
 
-    /** Only the source can name the keys of an unknown command. Such a command is not sent, and stays as it is. */
+    /**
+     * Maps the keys and databases of one command. An unknown command is returned unchanged: its key positions are not known, and it is
+     * never sent to the target.
+     */
     private static RespCommand mapCommand(RespCommand args, int database, KeySelection selection) {
         ReplicatedCommand command = ReplicatedCommand.of(args);
         if (command == null) {
@@ -61,6 +64,7 @@ public final class UnitMapping {
         Arrays.setAll(mapped, args::bytes);
         int destinationDatabase = EffectDecision.destinationDatabaseOf(command, args);
         for (int index : keyIndexes) {
+            // Only the second key of COPY is in the destination database.
             int keyDatabase = destinationDatabase >= 0 && index == 2 ? destinationDatabase : database;
             mapped[index] = selection
                     .toTargetKey(DatabaseKey.of(keyDatabase, args.bytes(index)))
@@ -96,6 +100,8 @@ public final class UnitMapping {
         if (first == second || (!selection.hasSourceDatabase(first) && !selection.hasSourceDatabase(second))) {
             return NO_OP;
         }
+        // A swap can be forwarded only if no database or prefix is mapped, and a load does not give all keys temporary
+        // names.
         if (selection.mapping().isMostlyIdentity()) {
             return args;
         }

@@ -10,6 +10,7 @@ public final class IdleCopier implements SourceCopier {
 
     @Override
     public List<SyncProgress.Lane> progress() {
+        // One placeholder entry: live, with all counters at zero and no problem to report.
         return List.of(new SyncProgress.Lane("no slots", SyncProgress.Phase.LIVE, 0, 0, 0, 0, 0, 0, 0, ""));
     }
 
@@ -25,6 +26,7 @@ public final class IdleCopier implements SourceCopier {
 
     @Override
     public int shardNumberOf(String shard) {
+        // This process copies no shard.
         return -1;
     }
 

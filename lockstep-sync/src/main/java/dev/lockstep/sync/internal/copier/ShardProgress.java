@@ -10,8 +10,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The mutable progress of one source shard's copy, from which {@link SyncProgress.Lane} reports are built. It also notifies the user's
- * listener of phase changes and failures. The copy's thread writes it, and any thread may read it.
+ * The mutable progress of one source shard's copy, from which {@link SyncProgress.Lane} reports (one per shard) are built. It also notifies
+ * the user's listener of phase changes and failures. The copy's thread writes it, and any thread may read it.
+ *
+ * <p>The lag of a PSYNC copy is the age of the oldest write that is not applied yet. It is the larger of two measures: one for writes that
+ * have arrived, and one for writes known only from the primary's offset.
  */
 public final class ShardProgress {
 
@@ -26,7 +29,8 @@ public final class ShardProgress {
     private final String shard;
     private final LongSupplier nanoClock;
     private final CopyEvents events;
-    private final ArrayDeque<Sample> samples = new ArrayDeque<>();
+    /** When the unapplied parts of the stream arrived, oldest first. */
+    private final ArrayDeque<Sample> arrivalSamples = new ArrayDeque<>();
 
     // The figures of SyncProgress.Lane.
     private SyncProgress.Phase phase = SyncProgress.Phase.CONNECTING;
@@ -39,10 +43,16 @@ public final class ShardProgress {
     private long lagMillis;
     private String problem = "";
 
-    /** Since when the target lacks something; null if it lacks nothing. The lag must grow while the copy's thread is blocked too. */
+    /**
+     * When the oldest unapplied write arrived; null if there is none. A time is stored so that the reported lag keeps growing while the
+     * copy's thread is blocked.
+     */
     private @Nullable Long behindSinceNanos;
 
-    /** An offset of the source's primary that the target lacked. Unlike {@link #behindSinceNanos}, it counts writes that do not arrive. */
+    /**
+     * An offset of the source's primary that the target had not reached, and when it was seen; null if there is none. It reveals lag even
+     * if the stream has stopped arriving.
+     */
     private @Nullable Sample pendingSourceOffset;
 
     /** The problem last reported to the listener. Cleared when the copy advances. */
@@ -69,7 +79,7 @@ public final class ShardProgress {
             changed = next != phase;
             phase = next;
             if (next == SyncProgress.Phase.FULL_COPY) {
-                samples.clear(); // the stream after it may have lower offsets, and would take long to reach these
+                arrivalSamples.clear(); // the stream after a new snapshot may have lower offsets
             }
             problem = "";
             reportedEmptySource = false;
@@ -98,17 +108,17 @@ public final class ShardProgress {
     public synchronized long onStreamProgress(
             long consistentOffset, long processedOffset, long endOffset, long sessionUnits) {
         long nowNanos = nanoClock.getAsLong();
-        if (samples.isEmpty()
-                || (nowNanos - samples.peekLast().timeNanos() >= SAMPLE_INTERVAL_NANOS
-                        && endOffset > samples.peekLast().endOffset())) {
-            samples.add(new Sample(nowNanos, endOffset));
+        if (arrivalSamples.isEmpty()
+                || (nowNanos - arrivalSamples.peekLast().timeNanos() >= SAMPLE_INTERVAL_NANOS
+                        && endOffset > arrivalSamples.peekLast().endOffset())) {
+            arrivalSamples.add(new Sample(nowNanos, endOffset));
         }
-        while (!samples.isEmpty() && samples.peek().endOffset() <= processedOffset) {
-            samples.remove();
+        while (!arrivalSamples.isEmpty() && arrivalSamples.peek().endOffset() <= processedOffset) {
+            arrivalSamples.remove();
         }
-        long lagNanos = processedOffset >= endOffset || samples.isEmpty()
+        long lagNanos = processedOffset >= endOffset || arrivalSamples.isEmpty()
                 ? 0
-                : nowNanos - samples.peek().timeNanos();
+                : nowNanos - arrivalSamples.peek().timeNanos();
         reportedProblem = consistentOffset > appliedOffset ? "" : reportedProblem;
         units += sessionUnits < lastSessionUnits
                 ? sessionUnits
@@ -197,7 +207,7 @@ public final class ShardProgress {
     public synchronized void onSourceOffset(long offset) {
         if (pendingSourceOffset != null
                 && (pendingSourceOffset.endOffset() <= appliedOffset || offset < pendingSourceOffset.endOffset())) {
-            pendingSourceOffset = null; // it has been applied, or a failover has taken it back
+            pendingSourceOffset = null; // it has been applied, or was lost in a failover
         }
         if (pendingSourceOffset == null && phase == SyncProgress.Phase.LIVE && offset > appliedOffset) {
             pendingSourceOffset = new Sample(nanoClock.getAsLong(), offset);

@@ -27,8 +27,13 @@ import org.jspecify.annotations.Nullable;
  */
 final class CopyStartup {
 
-    /** A copy that is ready to run. The caller closes the lease keeper. */
-    record Result(CopyContext context, LeaseKeeper leaseKeeper, CopyRecord storedRecord, CopyMethod way) {}
+    /**
+     * A copy that is ready to run. The caller closes the lease keeper.
+     *
+     * @param storedRecord the progress stored in the target, from which the copy resumes
+     * @param copyMethod whether to copy by PSYNC or key by key
+     */
+    record Result(CopyContext context, LeaseKeeper leaseKeeper, CopyRecord storedRecord, CopyMethod copyMethod) {}
 
     private final ServerAccess source;
     private final CopyOptions options;
@@ -36,7 +41,7 @@ final class CopyStartup {
     private final Function<CopyOptions, CopyContext> contextFactory;
     private final PreflightRun preflight;
     private final PsyncSupport psyncSupport;
-    private final InspectedDeployment sourceIdentity;
+    private final InspectedDeployment inspectedSource;
 
     CopyStartup(
             ServerAccess source,
@@ -52,7 +57,7 @@ final class CopyStartup {
         this.preflight = new PreflightRun(source, target, options);
         this.psyncSupport = preflight.awaitPsyncSupport();
         preflight.requireCopyPossible(psyncSupport);
-        this.sourceIdentity = preflight.checkOtherCopies();
+        this.inspectedSource = preflight.checkOtherCopies();
     }
 
     Result start() throws InterruptedException {
@@ -78,13 +83,14 @@ final class CopyStartup {
         }
     }
 
+    /** Starts as the only process. If members shared the copy before, this process takes over their slots. */
     private CopyRecord startAlone(CopyContext context, LeaseKeeper leaseKeeper)
             throws RetryLaterException, InterruptedException {
         CopyRecord storedRecord = prepare(context, leaseKeeper.storedRecord());
         return leaseKeeper.hadAssignment() ? new SlotAssigner(source, context).takeOverFromMembers() : storedRecord;
     }
 
-    /** The process that stored the slot assignment has prepared the target for all members. */
+    /** Starts as a member. The member that stored the slot assignment has already prepared the target. */
     private CopyRecord startAsMember(CopyContext context, LeaseKeeper leaseKeeper)
             throws RetryLaterException, InterruptedException {
         try (TargetNode metadataNode = context.connectToRecords()) {
@@ -95,10 +101,10 @@ final class CopyStartup {
 
     private CopyRecord prepare(CopyContext context, CopyRecord existing) throws InterruptedException {
         if (existing.shards().isEmpty()
-                || !sourceIdentity.isSourceOf(existing)) { // a copy that resumes checks each write
+                || !inspectedSource.isSourceOf(existing)) { // a resumed copy checks the mapping on each write instead
             preflight.checkMapping(psyncSupport);
         }
-        TargetPreparation preparation = new TargetPreparation(context, events, sourceIdentity);
+        TargetPreparation preparation = new TargetPreparation(context, events, inspectedSource);
         CopyRecord storedRecord = preparation.prepare(existing);
         try {
             preflight.checkOtherCopies(); // a copy in the other direction may have begun at the same time
@@ -106,6 +112,8 @@ final class CopyStartup {
             preparation.undo(storedRecord);
             throw e;
         }
+        // A cut-over mark protects a target that was handed to the application. Remove those that the user has chosen
+        // to override.
         preparation.removeCutOverMarks();
         return storedRecord;
     }
@@ -115,36 +123,38 @@ final class CopyStartup {
      * stores a new one.
      */
     private SlotAssignment getOrCreateAssignment() throws RetryLaterException, InterruptedException {
-        CopyContext wholeCopy = contextFactory.apply(options.with(next -> {
+        // Act as a single process for now, so that the lease covers all slots.
+        CopyContext wholeCopyContext = contextFactory.apply(options.with(next -> {
             next.assigningMember = next.member;
             next.member = Member.ONLY;
         }));
-        SlotAssignment existing = findMatchingAssignment(wholeCopy);
+        SlotAssignment existing = findMatchingAssignment(wholeCopyContext);
         if (existing != null) {
             return existing;
         }
-        LeaseKeeper leaseKeeper = LeaseKeeper.start(wholeCopy);
+        LeaseKeeper leaseKeeper = LeaseKeeper.start(wholeCopyContext);
         try (leaseKeeper) {
             existing = findMatchingAssignment(
-                    wholeCopy); // check again under the lease: another member may just have stored one
+                    wholeCopyContext); // check again under the lease: another member may just have stored one
             if (existing != null) {
                 return existing;
             }
             leaseKeeper.endAssignment();
-            prepare(wholeCopy, leaseKeeper.storedRecord());
-            return new SlotAssigner(source, wholeCopy).assign(options.member);
+            prepare(wholeCopyContext, leaseKeeper.storedRecord());
+            return new SlotAssigner(source, wholeCopyContext).assign(options.member);
         }
     }
 
-    private @Nullable SlotAssignment findMatchingAssignment(CopyContext wholeCopy)
+    private @Nullable SlotAssignment findMatchingAssignment(CopyContext wholeCopyContext)
             throws RetryLaterException, InterruptedException {
-        try (TargetNode metadataNode = wholeCopy.connectToRecords()) {
+        try (TargetNode metadataNode = wholeCopyContext.connectToRecords()) {
             ServerConnection node = metadataNode.connection();
-            SlotAssignment assignment = SlotAssignment.read(node, wholeCopy.metadataKeys());
+            SlotAssignment assignment = SlotAssignment.read(node, wholeCopyContext.metadataKeys());
             return assignment != null
                             && !assignment.isEnded()
                             && assignment.describeMismatch(options.member, options) == null
-                            && sourceIdentity.isSourceOf(TargetStore.readCopyRecord(node, wholeCopy.metadataKeys()))
+                            && inspectedSource.isSourceOf(
+                                    TargetStore.readCopyRecord(node, wholeCopyContext.metadataKeys()))
                     ? assignment
                     : null;
         }

@@ -22,11 +22,12 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Verifies during a cut-over that the target equals the source in the slots that this process copies: all slots, or its part if several
- * processes (members) share the copy. Confined to one thread.
+ * Verifies during a cut-over (the final switch from source to target) that the target equals the source. It covers the slots that this
+ * process copies: all, or a part if several processes (members) share the copy. Confined to one thread.
  *
- * <p>To keep the downtime short, an <em>early</em> comparison checks all keys while writes continue, and tracks the keys that change. Only
- * those remain to be compared once writes have stopped. A copy failure or a failover invalidates it.
+ * <p>The keys are compared by a {@link Proof}. If that is an {@link IncrementalProof}, an <em>early</em> comparison checks all keys while
+ * writes continue, and tracks the keys that change. Only those remain to be compared once writes have stopped, which keeps the downtime
+ * short. A copy failure or a failover invalidates the early comparison.
  */
 final class CutOverComparison implements AutoCloseable {
 
@@ -40,7 +41,7 @@ final class CutOverComparison implements AutoCloseable {
     private int attempts;
     private IncrementalProof.@Nullable Comparison earlyComparison;
 
-    /** The state when the early comparison began; null without one. */
+    /** The copy's failure count and the source's replication IDs when the early comparison began; null if there is no early comparison. */
     private @Nullable Baseline baseline;
 
     private long failureCountAtStart;
@@ -61,8 +62,8 @@ final class CutOverComparison implements AutoCloseable {
     /** Compares all keys while writes go on. Returns false if they can be compared only after the writes have ended. */
     boolean compareEarly() throws InterruptedException {
         Baseline before = currentBaseline();
-        IncrementalProof.Comparison started = canCompareEarly() && proof instanceof IncrementalProof early
-                ? early.begin(context.changedKeys(), context.repairRequests(), context.target(), progress)
+        IncrementalProof.Comparison started = canCompareEarly() && proof instanceof IncrementalProof incremental
+                ? incremental.begin(context.changedKeys(), context.repairRequests(), context.target(), progress)
                 : null;
         earlyComparison = started;
         baseline = started == null ? null : before;
@@ -82,7 +83,10 @@ final class CutOverComparison implements AutoCloseable {
         return afterEarlyComparison(mayBeEqual, invalidationReason());
     }
 
-    /** Without change notifications, a key-by-key copy lags by a whole scan, so an early comparison would hardly converge. */
+    /**
+     * An early comparison is useful if writes are still running: they will be paused (PAUSE), or the operator will be asked to stop them
+     * (ASK). A key-by-key copy without change notifications lags by a whole scan, so the comparison would hardly converge.
+     */
     private boolean canCompareEarly() {
         return stopMode == WriteStopMode.PAUSE || (stopMode == WriteStopMode.ASK && !lacksChangeFeed());
     }
@@ -108,6 +112,9 @@ final class CutOverComparison implements AutoCloseable {
                 : "a failure interrupted the copy";
     }
 
+    /**
+     * Returns the cut-over's next step. If that is another early comparison, first discards this one and waits for the copy to catch up.
+     */
     Step afterEarlyComparison(boolean mayBeEqual, @Nullable String invalidationReason) throws InterruptedException {
         Step next = CutOverDecision.afterEarlyComparison(stopMode, attempts, mayBeEqual, invalidationReason);
         if (next == Step.COMPARE_EARLY) {
@@ -126,7 +133,7 @@ final class CutOverComparison implements AutoCloseable {
         return new Baseline(copier.transientFailureCount(), replicationIds);
     }
 
-    /** The positions that member 0 has read, under the names that the shards have in this process. */
+    /** Translates the shard names in positions read by the leader (member 0), since each process names shards independently. */
     List<PrimaryPosition> withLocalShardNames(List<PrimaryPosition> positions) {
         return positions.stream().map(currentBaseline()::withLocalShardName).toList();
     }
@@ -176,14 +183,16 @@ final class CutOverComparison implements AutoCloseable {
         return CutOverDecision.describeBacklog(filterOwnShards(positions), copier.progress());
     }
 
-    /** The numbers of the records that the target must have. */
+    /** The numbers under which the target stores the progress records of this process's shards. */
     List<Integer> shardNumbers(List<PrimaryPosition> positions) {
         return filterOwnShards(positions).stream()
                 .map(position -> copier.shardNumberOf(position.shard()))
                 .toList();
     }
 
-    /** A member's progress lists every shard that has one of its slots, even before it copies that shard. */
+    /**
+     * Keeps the positions of the shards that have slots of this process. Its progress lists all those, even before their copy has begun.
+     */
     private List<PrimaryPosition> filterOwnShards(List<PrimaryPosition> positions) {
         if (context.options().member.isOnly()) {
             return positions;
@@ -201,7 +210,9 @@ final class CutOverComparison implements AutoCloseable {
         if (earlyComparison != null) {
             return earlyComparison.verifyRemaining();
         }
-        return proof instanceof IncrementalProof early ? early.verifyAll(progress, context::nowNanos) : proof.holds();
+        return proof instanceof IncrementalProof incremental
+                ? incremental.verifyAll(progress, context::nowNanos)
+                : proof.holds();
     }
 
     /** Publishes the result of {@link #compareRemaining}. */

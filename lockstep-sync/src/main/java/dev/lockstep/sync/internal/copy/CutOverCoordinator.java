@@ -22,7 +22,15 @@ import org.slf4j.LoggerFactory;
 /**
  * Runs one cut-over: compares source and target, stops the source's writes, applies and compares the rest, ends the copy, and hands the
  * target to the application. {@link CutOverDecision} chooses the steps. If several processes (members) share the copy, this runs in member
- * 0 and leads the others. Confined to one thread.
+ * 0, and the others are its followers. Confined to one thread.
+ *
+ * <p>The <em>early</em> comparison runs while writes continue. Writes then stop in one of three ways:
+ *
+ * <ul>
+ *   <li>PAUSE: this class sends CLIENT PAUSE.
+ *   <li>STOPPED: the operator has already stopped the writers, and any write aborts the cut-over.
+ *   <li>ASK: the operator is prompted to stop the writers. Until the copy ends, any write leads back to waiting for that.
+ * </ul>
  */
 final class CutOverCoordinator implements CutOverTask {
 
@@ -36,7 +44,9 @@ final class CutOverCoordinator implements CutOverTask {
     private final SourcePause pause;
     private final WriteStopMode stopMode;
     private final CutOverRequest.Options options;
+    /** The check that source and target are equal. */
     private final Proof proof;
+
     private final CutOverListener listener;
     private final Consumer<String> progress;
     private final TargetHandOver handOver;
@@ -54,6 +64,7 @@ final class CutOverCoordinator implements CutOverTask {
     /** Null unless the operator is asked to stop the writers. */
     private @Nullable WriterStopWaiter stopWaiter;
 
+    /** The replication positions of the source's primaries once writes have stopped; empty before that. */
     private List<PrimaryPosition> positions = List.of();
 
     CutOverCoordinator(
@@ -191,6 +202,8 @@ final class CutOverCoordinator implements CutOverTask {
                     followers.throwIfFailed();
                     return comparison.refresh();
                 });
+        // If the early comparison became invalid during the wait, start it again. No difference was found, hence
+        // "true".
         String invalidationReason = comparison.invalidationReason();
         if (quiet == null
                 || invalidationReason != null
@@ -273,6 +286,7 @@ final class CutOverCoordinator implements CutOverTask {
         return next;
     }
 
+    /** Throws if the pause is broken. Otherwise returns true, so that the wait for the followers continues. */
     private boolean checkPause() {
         pause.throwIfBroken();
         return true;
@@ -305,6 +319,7 @@ final class CutOverCoordinator implements CutOverTask {
         AddressMoveGuard.requireNotMoved(context.target(), "target");
     }
 
+    /** Deletes the copy's state from the target. A paused source stays paused for {@code hold}, so that the application can switch. */
     private CutOver handOverTarget(Duration hold) throws InterruptedException {
         followers.requireActive(); // a member that has given up would resume copying
         handOver.removeRecords(comparison.shardNumbers(positions), proof, pause::throwIfBroken);

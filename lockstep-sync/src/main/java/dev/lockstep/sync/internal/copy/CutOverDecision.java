@@ -73,6 +73,8 @@ final class CutOverDecision {
     private CutOverDecision() {}
 
     /**
+     * Chooses the step after an early comparison. The {@code stopMode} ASK means that the operator will be asked to stop the writers.
+     *
      * @param attempt counts the early comparisons from 1
      * @param invalidationReason why the comparison no longer knows which keys have changed; null if it does
      */

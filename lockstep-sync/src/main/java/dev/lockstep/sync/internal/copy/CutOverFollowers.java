@@ -16,8 +16,12 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The leader's handle on the other processes (members) of a shared copy during a cut-over: it sends them instructions, and waits for their
- * acknowledgements. Member 0 is the leader; a single process has no followers. Confined to one thread.
+ * The leader's handle on the other processes (members) of a shared copy during a cut-over, the final switch from source to target. It sends
+ * them instructions, and waits for their acknowledgements. Member 0 is the leader; a single process has no followers. Confined to one
+ * thread.
+ *
+ * <p>Instructions are numbered. Number 0 tells a follower to compare its slots of source and target while writes continue; it is
+ * <em>ready</em> once it has acknowledged that. Later instructions come after writes have stopped.
  */
 final class CutOverFollowers implements AutoCloseable {
     /* The leader sends each follower a CutOverRequest, like the one that it got from the operator. Requests and statuses expire unless
@@ -30,7 +34,7 @@ final class CutOverFollowers implements AutoCloseable {
     private final Consumer<String> progress;
     private final List<Follower> followers = new ArrayList<>();
     private MemberInstruction instruction = MemberInstruction.INITIAL;
-    private boolean pauses;
+    private boolean pausesSource;
 
     /** @param progress receives the lines of all members, on several threads */
     CutOverFollowers(CopyContext context, Consumer<String> progress) {
@@ -40,7 +44,7 @@ final class CutOverFollowers implements AutoCloseable {
 
     /** @param options {@code mayPause} must be true only if the source will really be paused */
     void sendRequests(CutOverRequest.Options options) {
-        pauses = options.mayPause();
+        pausesSource = options.mayPause();
         int count = context.options().member.count();
         for (int index = 1; index < count; index++) {
             Follower follower = new Follower(new Member(index, count), options);
@@ -100,6 +104,9 @@ final class CutOverFollowers implements AutoCloseable {
                 && followers.stream().allMatch(Follower::mayBeEqual);
     }
 
+    /**
+     * Waits until all followers have acknowledged an instruction, running the task periodically. Returns false as soon as the task does.
+     */
     private boolean await(long sequence, Duration taskInterval, WriterStopWaiter.PeriodicTask task)
             throws InterruptedException {
         long nextTaskNanos = context.nowNanos();
@@ -112,7 +119,7 @@ final class CutOverFollowers implements AutoCloseable {
             if (pending.isEmpty()) {
                 return true;
             }
-            if (pauses && sequence > 0) { // the source's clients are waiting
+            if (pausesSource && sequence > 0) { // the source's clients are waiting
                 pending.forEach(Follower::requireActive);
             }
             if (context.nowNanos() - lastReportNanos > RunningCopy.REPORT_INTERVAL.toNanos()) {

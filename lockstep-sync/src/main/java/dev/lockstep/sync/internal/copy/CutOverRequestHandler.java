@@ -23,10 +23,11 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Executes a {@link CutOverRequest} on a running copy. A single process, or member 0 of a shared copy, coordinates the cut-over; other
- * members follow.
+ * Executes a {@link CutOverRequest} on a running copy: stops the source's writes, verifies the target, and ends the copy. If several
+ * processes (members) share the copy, member 0 coordinates the cut-over, and the others follow its instructions.
  *
- * @param proofFactory creates the comparison of source and target, which passes its result to the given consumer
+ * @param proofFactory creates the {@link Proof} (the check that source and target are equal), which passes its detailed result to the given
+ *     consumer
  */
 record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, Proof> proofFactory)
         implements CutOverRequestReceiver.Handler {
@@ -37,17 +38,19 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
             throws InterruptedException {
         CopyContext context = copy.context();
         AtomicReference<@Nullable VerifyResult> localResult = new AtomicReference<>();
-        IncrementalProof liveProof = ((IncrementalProof) proofFactory.apply(localResult::set))
+        IncrementalProof incrementalProof = ((IncrementalProof) proofFactory.apply(localResult::set))
                 .inSlots(context.selection().slots());
+        // The cut-over compares keys before the pause only if it gets an IncrementalProof. The lambda hides that type,
+        // so that all keys are compared after writes have stopped.
         Proof proof = options.comparesPaused()
-                ? () -> liveProof.verifyAll(listener::step, context::nowNanos)
-                : (Proof) liveProof;
+                ? () -> incrementalProof.verifyAll(listener::step, context::nowNanos)
+                : (Proof) incrementalProof;
         CutOverFollowers followers = new CutOverFollowers(context, listener::step);
         TargetHandOver handOver = new TargetHandOver(copy.leaseKeeper(), context, sourceUri());
         try {
             CutOver outcome;
             if (context.options().member.index() == 0) {
-                CutOverRequest.Options resolved = checkAndResolve(options, liveProof, listener);
+                CutOverRequest.Options resolved = checkAndResolve(options, incrementalProof, listener);
                 outcome = copy.runCutOver(
                         new CutOverCoordinator(
                                 copy, handOver, followers, resolved, stopModeOf(resolved), proof, listener),
@@ -73,13 +76,14 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
         return copy.source().deployment().toString();
     }
 
+    /** Without a pause, the operator is asked to stop the writers. */
     private static WriteStopMode stopModeOf(CutOverRequest.Options resolved) {
         return resolved.mayPause() ? WriteStopMode.PAUSE : WriteStopMode.ASK;
     }
 
     /** Checks that the cut-over can succeed. In the returned options, {@code mayPause} is true only if writes will really be paused. */
     private CutOverRequest.Options checkAndResolve(
-            CutOverRequest.Options options, IncrementalProof liveProof, CutOverListener listener)
+            CutOverRequest.Options options, IncrementalProof incrementalProof, CutOverListener listener)
             throws InterruptedException {
         CopyContext context = copy.context();
         boolean pauses;
@@ -87,7 +91,7 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
             CutOverChecks checks = new CutOverChecks(copy.source(), context.target(), context.options());
             pauses = options.mayPause() && !context.options().writesStopped && checks.canPause();
             checks.requirePossible(pauses);
-            checks.requireComparisonPermissions(liveProof.sourceLogin(), liveProof.targetLogin());
+            checks.requireComparisonPermissions(incrementalProof.sourceLogin(), incrementalProof.targetLogin());
         } catch (OperatorNeededException e) {
             throw e.toApiException();
         }

@@ -16,8 +16,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Polls the target for {@link CutOverRequest}s addressed to this process, executes them one at a time, and writes their status back.
- * Requests come from the operator or, in a copy shared by several processes (members), from member 0. Thread-safe.
+ * Polls the target for {@link CutOverRequest}s (requests to end the copy and switch to the target) addressed to this process, executes them
+ * one at a time, and writes their status back. Requests come from the operator or, in a copy shared by several processes (members), from
+ * the leader, member 0. Thread-safe.
  */
 final class CutOverRequestReceiver implements AutoCloseable {
     /* One thread communicates with the target, and another runs the cut-over. So the status is renewed during even the longest step, and a
@@ -62,6 +63,7 @@ final class CutOverRequestReceiver implements AutoCloseable {
     private final Semaphore wakeUp = new Semaphore(0);
     private final CompletableFuture<OrderedCutOver> completion = new CompletableFuture<>();
 
+    /** The status of the current or last request. Its ID is empty before the first request. */
     private volatile CutOverStatus status = CutOverStatus.accepted("");
     /** Why the running cut-over is interrupted; null if it is not. */
     private volatile @Nullable String cancelReason;
@@ -147,7 +149,11 @@ final class CutOverRequestReceiver implements AutoCloseable {
         }
     }
 
-    /** Writes the status, and checks that the request is still active. Returns the updated {@code lastSeenNanos}. */
+    /**
+     * Writes the status, picks up the leader's latest instruction, and cancels the worker if the request was withdrawn or has expired.
+     *
+     * @return the time from which a missing request times out: unchanged while it is missing, and otherwise now
+     */
     private long heartbeat(CutOverRequest request, long lastSeenNanos, Thread worker) throws InterruptedException {
         try {
             mailbox.writeStatus(status);
@@ -169,7 +175,7 @@ final class CutOverRequestReceiver implements AutoCloseable {
                                 + " has died, hangs, or cannot reach the target");
             }
         } catch (RetryLaterException | OperatorNeededException e) {
-            onMailboxFailure(e); // the sender cannot reach the target either, and no cut-over succeeds without it
+            onMailboxFailure(e); // no timeout: the sender cannot renew its request either
         }
         return context.nowNanos();
     }

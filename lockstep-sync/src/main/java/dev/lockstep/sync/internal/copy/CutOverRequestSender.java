@@ -18,8 +18,11 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends one {@link CutOverRequest} to a running copy through a key in its target. It keeps renewing the request, and relays the copy's
- * status to a listener until the cut-over has ended. Confined to one thread.
+ * Sends one {@link CutOverRequest} (a request to end a copy and switch to its target) to a running copy, through a key in the target. It
+ * keeps renewing the request, and relays the copy's status to a listener until the cut-over has ended. Confined to one thread.
+ *
+ * <p>The operator's command uses it. If several processes (members) share the copy, their leader, member 0, also uses it to send
+ * instructions to each other member.
  */
 public final class CutOverRequestSender implements AutoCloseable {
     /* The sender never simply exits: the cut-over could then succeed with nobody there to switch the application. It marks the request as
@@ -44,12 +47,14 @@ public final class CutOverRequestSender implements AutoCloseable {
     private final LongSupplier nanoClock;
 
     private Member recipient;
+    /** A placeholder until {@link #send} is called. */
     private volatile CutOverRequest request = new CutOverRequest(
             "",
             "",
             new CutOverRequest.Options(Duration.ZERO, false, false, Duration.ZERO),
             false,
             MemberInstruction.INITIAL);
+
     private volatile MemberInstruction instruction = MemberInstruction.INITIAL;
     private volatile MemberInstruction.@Nullable Ack latestAck;
 
@@ -125,7 +130,10 @@ public final class CutOverRequestSender implements AutoCloseable {
         return request.isCancelled();
     }
 
-    /** The process that holds the target's lease, or that of the member. */
+    /**
+     * Returns the name of the process that must execute the request: the owner of the recipient's lease (its exclusive right to write to
+     * the target). An operator's request for a shared copy goes to member 0, and needs all members to be running.
+     */
     private String findRecipientProcess() throws RetryLaterException, InterruptedException {
         SlotAssignment assignment = recipient.isOnly() ? SlotAssignment.read(mailbox.connection(), metadataKeys) : null;
         if (assignment != null) {
@@ -172,6 +180,7 @@ public final class CutOverRequestSender implements AutoCloseable {
         return owner;
     }
 
+    /** Reads the record that a completed cut-over leaves in the target. */
     private Optional<CutOverMark> readCutOverMark() throws RetryLaterException, InterruptedException {
         return CutOverMark.latestOf(metadataKeys, CutOverMark.read(mailbox.connection()));
     }
@@ -215,7 +224,12 @@ public final class CutOverRequestSender implements AutoCloseable {
         lastRenewalNanos = timeoutStartNanos - RENEW_INTERVAL.toNanos();
     }
 
-    /** Returns the final status; null while there is none. */
+    /**
+     * Reads the status once, and renews the request if that is due. Returns the final status; null while there is none.
+     *
+     * <p>If no status is found, one of three timeouts applies. An accepted request fails, a cancelled request is given up, and a request
+     * that is still unanswered is cancelled.
+     */
     private @Nullable CutOverStatus poll() throws RetryLaterException, InterruptedException {
         CutOverMailbox.ReceivedStatus received = mailbox.readStatus(request.id());
         if (received != null) {
@@ -237,7 +251,7 @@ public final class CutOverRequestSender implements AutoCloseable {
             wasUnresponsive = isUnresponsive();
             if (recipient.index() > 0
                     && request.isCancelled()
-                    && isUnresponsive()) { // it cannot end a cut-over by itself
+                    && isUnresponsive()) { // a follower cannot complete the cut-over alone
                 return received.status().withFailure(missingStatusMessage());
             }
         } else if (isAccepted) {

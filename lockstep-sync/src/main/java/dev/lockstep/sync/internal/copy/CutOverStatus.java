@@ -14,15 +14,19 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The progress and outcome of a {@link CutOverRequest}, which the copy stores in the target for the requester. It is always written in
- * full, so a failover of the target loses nothing for long. Immutable.
+ * The progress and outcome of a cut-over (the final switch from source to target). The process that executes a {@link CutOverRequest}
+ * stores this in the target for the requester. It is always written in full, so a failover of the target loses nothing for long. Immutable.
+ *
+ * <p>The requester is usually the operator's command. If several processes share a copy, their leader also sends a request to each of the
+ * others (followers), and reads their acknowledgements from this status.
  *
  * @param totalLines how many progress messages there have been
- * @param recentLines the most recent of them
+ * @param recentLines the most recent messages
  * @param stopPromptLine the value of {@code totalLines} when the operator was asked to stop the writers; -1 if not asked
- * @param result null until the cut-over is done, or has found that source and target differ
+ * @param result the outcome with the comparison of source and target; null until the cut-over is done, or has found a difference
  * @param failure why the cut-over ended without a result; otherwise null
- * @param ack a follower's reply to the leader of a shared copy; null while the follower is not ready, and in a status for the operator
+ * @param ack a follower's acknowledgement of the leader's latest instruction; null while the follower is not ready, and in a status for the
+ *     operator
  */
 record CutOverStatus(
         String requestId,
@@ -73,6 +77,7 @@ record CutOverStatus(
         return recentLines.subList((int) Math.min(to, Math.max(0, first - dropped)), to);
     }
 
+    /** Serializes the status. The property names are a stored format, and some differ from the components: {@code ack} is "answer". */
     Properties toProperties() {
         Properties fields = new Properties();
         put(fields, "id", requestId);
@@ -85,6 +90,7 @@ record CutOverStatus(
         if (result != null) {
             put(fields, "source", result.source());
             put(fields, "done", result.cutOver().done());
+            // How long the source's writes have been paused, and how much longer they stay paused.
             put(fields, "paused", result.cutOver().paused());
             put(fields, "held", result.cutOver().held());
             putVerification(fields, result.verification());
@@ -119,6 +125,7 @@ record CutOverStatus(
                         : null);
     }
 
+    /** Stores a comparison's result. "Unsettled" keys could not be judged, and "doubts" are reasons why keys may have been overlooked. */
     private static void putVerification(Properties fields, VerifyResult verification) {
         put(fields, "keys", verification.keys());
         put(fields, "differing", verification.differing());

@@ -26,7 +26,7 @@ final class ExcludedKeys implements TargetKeyScan.PageHandler {
     }
 
     /** Restores the original expiry times of such keys, and warns if there are any. */
-    static void release(TargetNodes primaries, KeySelection previousSelection, CopyContext context)
+    static void restoreExpiryTimes(TargetNodes primaries, KeySelection previousSelection, CopyContext context)
             throws RetryLaterException, InterruptedException {
         ExcludedKeys keys = new ExcludedKeys(context.selection());
         TargetKeyScan.of(primaries, SlotSets.all(), previousSelection, keys).run();

@@ -15,8 +15,12 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The follower's side of a cut-over in a copy shared by several processes (members). On each {@link MemberInstruction} from the leader, it
- * catches up, compares its own slots of source and target, or stops copying, and then acknowledges. Confined to one thread.
+ * The follower's side of a cut-over (the final switch from source to target) in a copy shared by several processes (members). Confined to
+ * one thread.
+ *
+ * <p>It first runs an <em>early</em> comparison of its own slots while writes continue, and acknowledges sequence 0 to say that it is
+ * ready. Then it follows the leader's {@link MemberInstruction}s: on COMPARE it catches up and compares the remaining keys, and on STOP it
+ * stops copying. A copy failure or a failover invalidates the early comparison.
  */
 final class MemberCutOver implements CutOverTask {
 
@@ -86,6 +90,8 @@ final class MemberCutOver implements CutOverTask {
                 return stopCopy(instruction, ackedSequence);
             }
             String invalidationReason = comparison.invalidationReason();
+            // There is no time to compare again while the source is paused. Otherwise withdraw readiness, and start
+            // over.
             if (invalidationReason != null
                     && instruction.kind() == MemberInstruction.Kind.COMPARE
                     && stopMode == WriteStopMode.PAUSE) {
@@ -112,6 +118,7 @@ final class MemberCutOver implements CutOverTask {
     /** Returns false if there is no verdict: a newer instruction has arrived, or the comparison was invalidated. */
     private boolean compare(MemberInstruction instruction) throws InterruptedException {
         List<PrimaryPosition> positions = comparison.withLocalShardNames(instruction.positions());
+        // Called only to throw if a source primary was replaced.
         CutOverDecision.afterPause(comparison.baseline(), positions);
         comparison.requestCatchUp();
         if (!awaitCatchUp(instruction, positions)) {
@@ -128,6 +135,7 @@ final class MemberCutOver implements CutOverTask {
         if (comparison.invalidationReason() != null) {
             return false;
         }
+        // Called only to throw if the copy had a failure. The leader judges equality and client writes.
         CutOverDecision.afterComparison(true, null, comparison.hadCopyFailure());
         comparison.publishResult();
         return true;
@@ -155,6 +163,7 @@ final class MemberCutOver implements CutOverTask {
     private CutOver stopCopy(MemberInstruction instruction, long ackedSequence) throws InterruptedException {
         List<PrimaryPosition> positions = comparison.withLocalShardNames(instruction.positions());
         awaitCatchUp(instruction, positions);
+        // STOP is valid only if this member has acknowledged the COMPARE right before it.
         if (ackedSequence != instruction.sequence() - 1 || comparison.invalidationReason() != null) {
             throw new SyncException("A failure has made the comparison void. Give the order again");
         }
@@ -162,6 +171,7 @@ final class MemberCutOver implements CutOverTask {
         AddressMoveGuard.requireNotMoved(context.target(), "target");
         copy.stopCopier();
         copy.throwIfFailed();
+        // Called only to throw if the copy had a failure, or has not caught up.
         CutOverDecision.afterEndOfCopy(
                 stopMode, comparison.describeBacklog(positions), null, comparison.hadCopyFailure());
         handOver.requireNothingLost(comparison.shardNumbers(positions));

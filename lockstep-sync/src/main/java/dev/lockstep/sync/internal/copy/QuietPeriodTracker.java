@@ -48,6 +48,7 @@ final class QuietPeriodTracker {
         this.quietUntilNanos = startNanos;
     }
 
+    /** Confirms that no further write happened up to the time at which a sample was requested. */
     void onQuietSample(long requestNanos) {
         quietUntilNanos = requestNanos - lastWriteNanos > 0 ? requestNanos : lastWriteNanos;
     }
@@ -121,7 +122,10 @@ final class QuietPeriodTracker {
         /** Calls within this time count as one run of a job. */
         private static final long BURST_WINDOW_NANOS = Duration.ofMillis(500).toNanos();
 
-        /** The application would be down too long for a slower timer, which has most likely stopped with it. */
+        /**
+         * Jobs with a longer period are not waited for: that would keep the application down too long, and they have most likely stopped
+         * with it.
+         */
         private static final long MAX_PERIOD_NANOS = Duration.ofSeconds(11).toNanos();
 
         private final Deque<Long> intervalsNanos = new ArrayDeque<>();

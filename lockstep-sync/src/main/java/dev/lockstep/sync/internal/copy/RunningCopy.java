@@ -55,15 +55,20 @@ public final class RunningCopy implements AutoCloseable {
     private static final long POLL_MILLIS = 20;
     static final Duration REPORT_INTERVAL = Duration.ofSeconds(5);
 
-    /** A copy that runs on for longer after it has caught up is a standby. */
+    /**
+     * A copy counts as finished only if it is closed within this time after catching up. Otherwise it is taken for a standby that was meant
+     * to keep running.
+     */
     private static final Duration FINISH_WINDOW = Duration.ofMinutes(10);
 
     private final ServerAccess source;
-    private final AbandonmentWatcher abandonment;
+    /** Detects that the application writes to another primary than the one being copied. */
+    private final AbandonmentWatcher abandonmentWatcher;
+
     private final CopyContext context;
     private final LeaseKeeper leaseKeeper;
     private final CopyEvents events;
-    private final CopyMethod way;
+    private final CopyMethod copyMethod;
     private volatile SourceCopier copier;
 
     /** Closes what the constructor opened, last first. */
@@ -71,7 +76,7 @@ public final class RunningCopy implements AutoCloseable {
 
     private final AtomicBoolean isCuttingOver = new AtomicBoolean();
     /** The progress when a cut-over stopped the copier, which would then report its own end as a problem. Null while it runs. */
-    private volatile @Nullable List<SyncProgress.Lane> lastProgress;
+    private volatile @Nullable List<SyncProgress.Lane> progressAtStop;
 
     /** Why a failed cut-over has ended the copy; null if none has. */
     private volatile @Nullable String endReason;
@@ -113,7 +118,7 @@ public final class RunningCopy implements AutoCloseable {
         LOG.debug("Connecting to the source and the target");
         NetworkThreads threads = closeOnShutdown(NetworkThreads.start(), NetworkThreads::close);
         this.source = closeOnShutdown(CheckRetrier.open(sourceDeployment, threads, "source"), ServerAccess::close);
-        this.abandonment =
+        this.abandonmentWatcher =
                 closeOnShutdown(AbandonmentWatcher.start(source, "sync", nanoClock), AbandonmentWatcher::close);
         ServerAccess target =
                 closeOnShutdown(CheckRetrier.open(targetDeployment, threads, "target"), ServerAccess::close);
@@ -134,7 +139,7 @@ public final class RunningCopy implements AutoCloseable {
                 .start();
         this.leaseKeeper = closeOnShutdown(startup.leaseKeeper(), LeaseKeeper::close);
         this.context = startup.context();
-        this.way = startup.way();
+        this.copyMethod = startup.copyMethod();
         closers.push(this::markIfFinished);
         this.copier = startCopier(startup.storedRecord());
     }
@@ -146,21 +151,21 @@ public final class RunningCopy implements AutoCloseable {
                     context.options().member);
             return new IdleCopier();
         }
-        LOG.debug("Starting to copy {}", way.isKeywise() ? "key by key" : "by PSYNC");
-        if (way.isKeywise()) {
+        LOG.debug("Starting to copy {}", copyMethod.isKeywise() ? "key by key" : "by PSYNC");
+        if (copyMethod.isKeywise()) {
             KeywiseCopier keywise = new KeywiseCopier(
                     source,
-                    abandonment,
+                    abandonmentWatcher,
                     context,
                     events,
-                    detection ->
-                            events.warnKeyByKey(way.keywiseWarning(detection).toString()));
+                    detection -> events.warnKeyByKey(
+                            copyMethod.keywiseWarning(detection).toString()));
             closeOnShutdown(keywise, SourceCopier::close).start();
             return keywise;
         }
-        Optional.ofNullable(way.blockingFinding(context.metadataKeys()))
+        Optional.ofNullable(copyMethod.blockingFinding(context.metadataKeys()))
                 .ifPresent(obstacle -> LOG.warn("{}", obstacle));
-        PsyncCopier psync = new PsyncCopier(source, abandonment, context, events);
+        PsyncCopier psync = new PsyncCopier(source, abandonmentWatcher, context, events);
         closeOnShutdown(psync, SourceCopier::close).start(stored.shards());
         return psync;
     }
@@ -191,16 +196,16 @@ public final class RunningCopy implements AutoCloseable {
     }
 
     public List<SyncProgress.Lane> progress() {
-        List<SyncProgress.Lane> last = lastProgress;
+        List<SyncProgress.Lane> last = progressAtStop;
         return last != null
                 ? last
                 : copier.progress().stream()
-                        .map(lane -> SourceHealth.annotate(lane, source, abandonment))
+                        .map(lane -> SourceHealth.annotate(lane, source, abandonmentWatcher))
                         .toList();
     }
 
     void stopCopier() {
-        lastProgress = copier.progress();
+        progressAtStop = copier.progress();
         copier.close();
     }
 
@@ -214,12 +219,13 @@ public final class RunningCopy implements AutoCloseable {
         Thread.interrupted(); // clear the interrupt that cancelled the cut-over; this thread ends anyway
         try (TargetNodes primaries = context.connect()) {
             CopyRecord stored = new TargetStore(primaries).readCopyRecord();
-            // a member has checked its slot assignment instead
+            // No shard records means that the cut-over has deleted them. A member relies on the check of its slot
+            // assignment instead.
             if (stored.shards().isEmpty() && context.options().member.isOnly()) {
                 return false;
             }
             copier = startCopier(stored);
-            lastProgress = null;
+            progressAtStop = null;
             return true;
         } catch (RetryLaterException | InterruptedException | RuntimeException e) {
             LOG.warn("The copy cannot go on after the cut-over: {}", e.getMessage());
@@ -231,7 +237,7 @@ public final class RunningCopy implements AutoCloseable {
     public boolean awaitInSync(Duration timeout) throws InterruptedException {
         BooleanSupplier inSync = copier.inSyncCondition(timeout);
         long deadlineNanos = context.nowNanos() + timeout.toNanos();
-        while (abandonment.problem() != null || !inSync.getAsBoolean()) {
+        while (abandonmentWatcher.problem() != null || !inSync.getAsBoolean()) {
             throwIfFailed();
             if (context.nowNanos() - deadlineNanos > 0) {
                 return false;
@@ -245,14 +251,20 @@ public final class RunningCopy implements AutoCloseable {
     /** Waits without a time limit, and says every few seconds what the copy is doing. */
     void awaitInSync(Consumer<String> progressLines) throws InterruptedException {
         while (!awaitInSync(REPORT_INTERVAL)) {
-            if (abandonment.problem() != null) {
+            if (abandonmentWatcher.problem() != null) {
                 AddressMoveGuard.requireNotMoved(source, "source"); // waiting would not cure that
             }
             progressLines.accept("Waiting until the target has caught up: " + CutOverProgress.describe(progress()));
         }
     }
 
-    /** @param progressLines receives a line for the user at each step */
+    /**
+     * Runs a cut-over for a caller in this process.
+     *
+     * @param hold how long the source's writes stay paused afterwards
+     * @param proof checks that source and target are equal
+     * @param progressLines receives a line for the user at each step
+     */
     public CutOver cutOver(Duration hold, Proof proof, Consumer<String> progressLines) throws InterruptedException {
         if (!context.options().member.isOnly()) {
             throw new SyncException("Member " + context.options().member + " cannot cut over by itself. Let all members"
@@ -261,6 +273,7 @@ public final class RunningCopy implements AutoCloseable {
         WriteStopMode stopMode = context.options().writesStopped ? WriteStopMode.STOPPED : WriteStopMode.PAUSE;
         CutOverRequest.Options cutOverOptions =
                 new CutOverRequest.Options(hold, stopMode == WriteStopMode.PAUSE, false, Duration.ZERO);
+        // null: only a remotely requested cut-over leaves a mark in the target that blocks later copies.
         TargetHandOver handOver = new TargetHandOver(leaseKeeper, context, null);
         CutOverListener listener = new CutOverListener() {
             @Override
@@ -296,11 +309,14 @@ public final class RunningCopy implements AutoCloseable {
             if (done) {
                 closers.push(task::close);
             } else {
+                // Undo the preparations for the hand-over.
                 handOver.removeMark();
                 task.close();
                 context.lease().membership().setOutlivesAssignment(false);
                 expectsLeaseRemoval = false;
-                if (lastProgress != null && !(handOver.isRemotelyRequested() && resumeCopier())) {
+                // If the copier was already stopped, it is restarted only for a remote request. Otherwise the copy
+                // ends.
+                if (progressAtStop != null && !(handOver.isRemotelyRequested() && resumeCopier())) {
                     endReason =
                             "The cut-over had already stopped the copy when it failed. " + handOver.recoveryAdvice();
                 }

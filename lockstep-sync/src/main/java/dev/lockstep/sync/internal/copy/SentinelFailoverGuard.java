@@ -20,8 +20,8 @@ import java.util.concurrent.CompletableFuture;
  * Aborts a cut-over (the final switch from source to target) if a Sentinel failover of the source is in progress. Confined to one thread.
  */
 final class SentinelFailoverGuard implements AutoCloseable {
-    /* Sentinels promote the replica first, and demote the former primary up to ten seconds later. Both take writes meanwhile, and a
-     * cut-over pauses or watches only one. That one shows nothing of the failover, so the sentinels and the other nodes are asked. */
+    /* Sentinels promote the replica first, and demote the former primary up to ten seconds later. Both accept writes meanwhile, but a
+     * cut-over pauses or monitors only one. That node shows no sign of the failover, so the sentinels and the other nodes are queried. */
 
     private static final RespCommand INFO_REPLICATION = RespCommand.of("INFO", "replication");
 
@@ -70,6 +70,8 @@ final class SentinelFailoverGuard implements AutoCloseable {
         for (Map.Entry<ServerConnection, CompletableFuture<Reply>> entry : pendingReplies.entrySet()) {
             ServerConnection server = entry.getKey();
             try {
+                // The command argument only labels errors. A data node replies with its role, and a sentinel with
+                // flags.
                 Reply reply = server.awaitOrError(entry.getValue(), INFO_REPLICATION);
                 if ("master".equals(reply.info().field("role"))) {
                     primaries.add(server.node());

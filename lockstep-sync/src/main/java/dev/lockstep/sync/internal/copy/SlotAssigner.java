@@ -45,6 +45,7 @@ final class SlotAssigner {
             TargetStore store = new TargetStore(primaries);
             SlotAssignment previous = SlotAssignment.read(store.connection(), context.metadataKeys());
             List<Shard> shards = source.shards();
+            // Keep the previous assignment if the member count is unchanged and there is progress to resume.
             List<List<SlotRange>> slotsByMember = previous != null
                             && previous.memberCount() == member.count()
                             && !store.readCopyRecord().shards().isEmpty()
@@ -74,7 +75,8 @@ final class SlotAssigner {
             throws RetryLaterException, InterruptedException {
         List<ShardRecord> records = store.readCopyRecord().shards();
         if (records.stream().allMatch(ShardRecord::isKeywise)) {
-            // not used to resume, but kept since they lead to the metadata that guards against data loss
+            // A key-by-key copy does not resume from its records. They are kept because the data-loss checks find
+            // their metadata through them.
             return List.of();
         }
         if (SlotPartitioner.coverWholeShards(records, shards) && areSlotsStable(shards)) {

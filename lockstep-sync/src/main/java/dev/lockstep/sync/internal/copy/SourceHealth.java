@@ -36,7 +36,10 @@ final class SourceHealth {
                 findProblem(shard, abandonment));
     }
 
-    /** Empty if there is none. */
+    /**
+     * Describes why the shard's copy may miss writes; empty if there is no problem. The watcher reports that the application uses another
+     * primary.
+     */
     private static String findProblem(Shard shard, AbandonmentWatcher abandonment) {
         Node primary = shard.primary();
         if (primary == null || !primary.reachable()) {

@@ -46,11 +46,12 @@ final class SourcePause implements AutoCloseable {
 
         /** @param info the node's reply to {@link #INFO} */
         static PrimaryPosition of(String shard, NodeAddress node, Reply info) throws RetryLaterException {
-            Standing standing = Standing.of(info.string());
-            if (standing.told() != Role.PRIMARY) {
+            Standing replicationStatus = Standing.of(info.string());
+            // told() is the role that the server reports, and history() below is its replication ID.
+            if (replicationStatus.told() != Role.PRIMARY) {
                 throw new RetryLaterException(node + " is no longer a primary");
             }
-            ReplicationInfo replication = standing.info();
+            ReplicationInfo replication = replicationStatus.info();
             return replication == null // such a source is copied key by key, which needs no offset
                     ? new PrimaryPosition(
                             shard, node, String.valueOf(info.info().field("run_id")), 0)
@@ -65,10 +66,12 @@ final class SourcePause implements AutoCloseable {
     private static final class PausedPrimary {
         final Shard shard;
         final ServerConnection connection;
-        /** Null if the user stops the writes. */
+        /** Detects pauses by other clients. Null if CLIENT PAUSE is not used. */
         final @Nullable ForeignPauseDetector foreignPauses;
 
-        /** Tries a write in the pause, since a proxy may answer CLIENT PAUSE without pausing. Null like {@link #foreignPauses}. */
+        /**
+         * Sends a harmless write that must block, since a proxy may accept CLIENT PAUSE without pausing. Null if CLIENT PAUSE is not used.
+         */
         @Nullable
         ServerConnection writeProbe;
 

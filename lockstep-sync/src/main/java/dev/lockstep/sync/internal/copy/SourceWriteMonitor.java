@@ -74,7 +74,7 @@ final class SourceWriteMonitor implements AutoCloseable {
     private final ReentrantLock lock = new ReentrantLock(true);
 
     private final Map<NodeAddress, ServerConnection> connections = new HashMap<>();
-    private final Map<NodeAddress, WriteDetector> counts = new HashMap<>();
+    private final Map<NodeAddress, WriteDetector> detectorsByNode = new HashMap<>();
     private final Map<NodeAddress, String> replicationIds = new HashMap<>();
     private final Set<String> writeCommands = new TreeSet<>();
     private QuietPeriodTracker quietTracker;
@@ -159,7 +159,9 @@ final class SourceWriteMonitor implements AutoCloseable {
             // even if another primary has failed, since the next sample will not show this write
             if (writtenPrimary != null) {
                 writeCommands.addAll(calledCommands);
-                calledCommands.removeIf(WriteDetector::isPoll);
+                // Polling commands, such as a pop, recur even when they change nothing, so they do not count as
+                // periodic jobs.
+                calledCommands.removeIf(WriteDetector::isConsumingCommand);
                 quietTracker.onWriteSample(nanoClock.getAsLong(), calledCommands);
                 activity = new Activity(quietTracker.state(), activity.positions(), writtenPrimary, activity.error());
             }
@@ -170,12 +172,13 @@ final class SourceWriteMonitor implements AutoCloseable {
 
     private WriteDetector.Verdict detectWrites(ServerConnection primary, String replicationId, List<Reply> replies)
             throws RetryLaterException, InterruptedException {
-        WriteDetector previous = counts.get(primary.node());
+        WriteDetector previous = detectorsByNode.get(primary.node());
         if (previous != null && replicationId.equals(replicationIds.get(primary.node()))) {
             return previous.next(replies, primary);
         }
-        counts.put(primary.node(), WriteDetector.from(replies, primary));
+        detectorsByNode.put(primary.node(), WriteDetector.from(replies, primary));
         replicationIds.put(primary.node(), replicationId);
+        // No earlier sample is comparable, so assume a write by unknown commands.
         return new WriteDetector.Verdict(true, Set.of());
     }
 

@@ -103,6 +103,7 @@ final class TargetHandOver implements AutoCloseable {
     void removeRecords(List<Integer> shardNumbers, Proof proof, Runnable checkPause) throws InterruptedException {
         try {
             withRetries(MAX_ATTEMPTS, primaries -> {
+                // Fencing kills earlier connections, so that none of their delayed writes can still execute.
                 context.fence().fenceClosedWriters(primaries); // a late write would overwrite the application's
                 checkPause.run();
                 ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
@@ -112,9 +113,11 @@ final class TargetHandOver implements AutoCloseable {
                     throw targetLostData();
                 }
                 recordsMayBeGone = true;
+                // The next call also deletes the slot assignment of a shared copy. This process must be allowed to go
+                // on without it.
                 context.lease().membership().setOutlivesAssignment(true);
                 deleteRecords(primaries.recordsConnection());
-                // a member that considers the cut-over failed must not resume writing
+                // Fence the other processes too: one that considers the cut-over failed must not resume writing.
                 if (context.options().assignment != null) {
                     context.fence().fenceFormerWriters(primaries);
                 }
@@ -138,7 +141,7 @@ final class TargetHandOver implements AutoCloseable {
         }
     }
 
-    /** In one transaction with the mark, since a copy that finds neither would overwrite the target. */
+    /** Deletes the records and writes the mark in one transaction, since a restarted copy that found neither would overwrite the target. */
     private void deleteRecords(ServerConnection node) throws RetryLaterException, InterruptedException {
         RespCommand delete = RespCommand.of(
                 "DEL",
@@ -155,7 +158,7 @@ final class TargetHandOver implements AutoCloseable {
         node.callInTransaction(writtenMark.writeCommand(), delete);
     }
 
-    /** After a failure, the application stays with the source, so the target must accept a new copy. */
+    /** Removes the mark after a failed cut-over. The application stays with the source, so the target must accept a new copy. */
     void removeMark() {
         CutOverMark writtenMark = mark;
         if (writtenMark == null) {
@@ -230,7 +233,7 @@ final class TargetHandOver implements AutoCloseable {
                 metadataNode.await(reply, RespCommand.of("UNLINK"));
             }
             context.fence().revokeAllPermits(primaries);
-            leaseKeeper.stopRenewing(); // or it would take the missing lease for a loss
+            leaseKeeper.stopRenewing(); // or the deleted lease would be reported as lost
             context.lease().registry().unregister(metadataNode);
             metadataNode.call(
                     "DEL",
@@ -287,6 +290,7 @@ final class TargetHandOver implements AutoCloseable {
                 throw targetLostData();
             }
             try {
+                // check() returns the record unchanged only if its canaries are up to date.
                 if (!new Canaries(primaries, record).check().equals(record)) {
                     throw targetLostData(); // a server has lost its latest writes
                 }

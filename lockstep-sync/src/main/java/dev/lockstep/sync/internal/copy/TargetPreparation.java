@@ -25,6 +25,10 @@ import org.slf4j.LoggerFactory;
  * Prepares a target at the start of a copy. From the record that an earlier copy stored there, it decides whether to resume or start anew,
  * and applies the {@code --existing} policy. It refuses a target with a cut-over mark, which says that the application now owns the data.
  * Confined to one thread.
+ *
+ * <p>The caller holds the <em>lease</em>: the exclusive right to write this copy's keys. Several copies can share a target if each is
+ * <em>named</em> ({@code --copy-name}); the target's <em>registry</em> lists them. The <em>selection</em> is the set of databases and key
+ * patterns to copy.
  */
 final class TargetPreparation {
     /* A copy counts as new until the target has a record of it. So if a process is killed while it flushes the target, the next one
@@ -57,6 +61,7 @@ final class TargetPreparation {
         if (stored.isStarted() && stored.source() == null && !stored.hasAnyReplicationId(source.replicationIds())) {
             LOG.info("The target does not say where its copy comes from; this source is taken for the same one");
         }
+        // Case 1: the same copy resumes, and there is nothing to update or register.
         if (stored.isStarted() && !isOtherSource) {
             checkSelection(stored.selection());
             if (source.identity().equals(stored.source())
@@ -73,24 +78,31 @@ final class TargetPreparation {
                 throw new SyncException(cutOverError);
             }
             CopyRegistry registry = context.lease().registry();
+            // Case 2: the same copy resumes, but must register or update its stored selection or source identity.
             if (stored.isStarted() && !isOtherSource) {
-                releaseExcluded(primaries, stored);
+                restoreExpiryOfExcludedKeys(primaries, stored);
                 registry.register(store.connection());
                 store.write(context.selection(), source.identity());
                 return stored;
             }
+            // Case 3: another deployment now has the original source's URI (checkOtherSource returns true), as after a
+            // cluster was rebuilt. Only the shards' progress is deleted, so each shard is checked for data loss and
+            // copied again.
             if (isOtherSource
                     && new SourceLossGuard(context, store, SourceLossGuard.ALL_SHARDS)
                             .checkOtherSource(source.configuredAddress())) {
                 checkSelection(stored.selection());
-                releaseExcluded(primaries, stored);
+                restoreExpiryOfExcludedKeys(primaries, stored);
                 registry.register(store.connection());
                 store.deleteAllShardRecords();
                 store.write(context.selection(), source.identity());
                 return store.readCopyRecord();
             }
+            // Case 4: a new copy. Apply --existing to the keys that the target has.
             ExistingKeys existing = new ExistingKeys(primaries, context);
             if (options.existing == Existing.FAIL) {
+                // Throws if there are keys. The arguments are parts of the message: the subject of "brought them", and
+                // extra advice.
                 existing.requireNone(isOtherSource ? "a copy from another source has" : "no copy has", "");
             }
             registry.register(store.connection());
@@ -119,6 +131,7 @@ final class TargetPreparation {
 
     /** Removes the marks of the cut-overs that the user has chosen to overwrite, so that a restart needs no such choice. */
     void removeCutOverMarks() throws InterruptedException {
+        // EPOCH means that --overwrite-cut-over was not given.
         if (options.overwritesCutOverUpTo.equals(Instant.EPOCH)) {
             return;
         }
@@ -162,10 +175,11 @@ final class TargetPreparation {
                 .equals(context.selection().toString());
     }
 
-    private void releaseExcluded(TargetNodes primaries, CopyRecord stored)
+    /** Newly excluded keys stay in the target. This restores their original expiry times, which the copy may have extended. */
+    private void restoreExpiryOfExcludedKeys(TargetNodes primaries, CopyRecord stored)
             throws RetryLaterException, InterruptedException {
         if (excludesMore(stored)) {
-            ExcludedKeys.release(primaries, CopyRecord.parseSelection(stored.selection()), context);
+            ExcludedKeys.restoreExpiryTimes(primaries, CopyRecord.parseSelection(stored.selection()), context);
         }
     }
 

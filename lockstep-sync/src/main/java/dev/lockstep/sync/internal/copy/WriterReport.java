@@ -29,19 +29,20 @@ record WriterReport(List<String> commands, List<String> clients) {
      */
     String describe(Duration window, List<String> keys) {
         // Prefer commands that always write. A polling command, such as a pop, may have found nothing.
-        List<String> definiteWrites =
-                commands.stream().filter(name -> !WriteDetector.isPoll(name)).toList();
-        List<String> suspects = definiteWrites.isEmpty() ? commands : definiteWrites;
+        List<String> definiteWrites = commands.stream()
+                .filter(name -> !WriteDetector.isConsumingCommand(name))
+                .toList();
+        List<String> suspectCommands = definiteWrites.isEmpty() ? commands : definiteWrites;
         List<String> clientLabels = clients.stream()
                 .map(ClientLine::fields)
-                .filter(client -> mayWrite(client, suspects, window))
+                .filter(client -> mayWrite(client, suspectCommands, window))
                 .map(WriterReport::describeClient)
                 .toList();
         return "The source has taken writes in the last " + QuietPeriodTracker.formatSeconds(window) + "."
                 + formatList("Clients", clientLabels)
                 + formatList(
                         "Commands",
-                        suspects.stream()
+                        suspectCommands.stream()
                                 .map(name -> name.replace('|', ' ').toUpperCase(Locale.ROOT))
                                 .toList())
                 + formatList("Keys that changed or expired last", clientLabels.isEmpty() ? keys : List.of());
@@ -51,7 +52,7 @@ record WriterReport(List<String> commands, List<String> clients) {
     String connectedWritersWarning() {
         List<String> clientLabels = clients.stream()
                 .map(ClientLine::fields)
-                .filter(client -> !WriteDetector.isPoll(client.getOrDefault("cmd", "")))
+                .filter(client -> !WriteDetector.isConsumingCommand(client.getOrDefault("cmd", "")))
                 .filter(client -> mayWrite(client, List.of(), Duration.ofDays(1)))
                 .map(WriterReport::describeClient)
                 .toList();
@@ -60,7 +61,11 @@ record WriterReport(List<String> commands, List<String> clients) {
                 clientLabels);
     }
 
-    private static boolean mayWrite(Map<String, String> client, List<String> suspects, Duration window) {
+    /**
+     * Whether a client was active within the window, and its last command may have written. An empty list of commands stands for all known
+     * writes.
+     */
+    private static boolean mayWrite(Map<String, String> client, List<String> suspectCommands, Duration window) {
         String idleSeconds = client.getOrDefault("idle", "");
         boolean isIdle = idleSeconds.matches("\\d{1,18}") && Long.parseLong(idleSeconds) > window.toSeconds() + 1;
         boolean blocked = client.getOrDefault("flags", "").contains("b");
@@ -68,10 +73,10 @@ record WriterReport(List<String> commands, List<String> clients) {
         if (isIdle || blocked) {
             return false;
         }
-        if (WRAPPER_COMMANDS.contains(command)) { // a copy reads in transactions
+        if (WRAPPER_COMMANDS.contains(command)) { // ignore Lockstep's own read-only transactions
             return !(command.equals("exec") && client.getOrDefault("name", "").startsWith("lockstep-"));
         }
-        return suspects.isEmpty() ? WriteDetector.isKnownToWrite(command) : suspects.contains(command);
+        return suspectCommands.isEmpty() ? WriteDetector.isKnownToWrite(command) : suspectCommands.contains(command);
     }
 
     private static String describeClient(Map<String, String> client) {

@@ -5,7 +5,7 @@ public final class ErrorReplyException extends OperatorNeededException {
 
     private final String error;
 
-    /** @param error the server's own words */
+    /** @param error the text of the server's error reply */
     public ErrorReplyException(String message, String error) {
         super(message);
         this.error = error;

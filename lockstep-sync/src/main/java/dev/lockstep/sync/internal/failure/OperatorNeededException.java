@@ -26,13 +26,16 @@ public sealed class OperatorNeededException extends RuntimeException
         this.reason = reason;
     }
 
-    /** The message for a load of files: without the offset in a source's stream, and without advice for a running source. */
+    /**
+     * The problem alone, without a replication offset or advice about a running source. Used instead of the message when files are loaded.
+     */
     public String reason() {
         return reason;
     }
 
     /** This failure as the API throws it. */
     public SyncException toApiException() {
+        // SyncException sets its sourceLostData flag from the type of the cause.
         SyncException exception = new SyncException(
                 String.valueOf(getMessage()), this instanceof SourceLostDataException ? this : getCause());
         exception.setStackTrace(getStackTrace());

@@ -36,7 +36,8 @@ final class FileKind {
         }
         boolean hasRdbExtension = String.valueOf(file.path()).matches("(?is).*\\.rdb(\\.gz)?");
         if (head.startsWith("*") || head.startsWith("#") || (!standalone && !head.startsWith("VCS"))) {
-            // A truncated, empty base RDB must not be mistaken for an empty AOF file.
+            // A listed .rdb file counts as a (damaged) snapshot even without the magic bytes. Otherwise a file
+            // truncated to zero bytes would pass as an empty AOF file.
             return !standalone && hasRdbExtension;
         }
         String problem = ERRORS_BY_MAGIC.entrySet().stream()

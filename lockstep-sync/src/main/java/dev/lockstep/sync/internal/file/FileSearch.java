@@ -62,7 +62,10 @@ public final class FileSearch {
         return hasSuffix(file, ".manifest") ? ServerFiles.ofManifest(file) : ServerFiles.ofFile(file);
     }
 
-    /** Prefers the append-only files to a snapshot beside them, as a server does: they are more recent. */
+    /**
+     * Takes the first of these that exists: manifests in the folder, manifests in a subfolder beside its data files, single AOF files, and
+     * snapshots. AOF is preferred, as by a server, since it is more recent. If there are none, searches the subfolders.
+     */
     private List<ServerFiles> searchFolder(Path folder, int depth) throws IOException {
         List<Path> entries = list(folder);
         // its subfolders must not be mistaken for separate servers

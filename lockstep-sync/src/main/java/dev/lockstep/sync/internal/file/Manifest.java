@@ -22,7 +22,9 @@ import java.util.regex.Pattern;
 public record Manifest(List<Entry> entries) {
 
     private static final int MAX_FILE_BYTES = 16 << 20;
+    /** Groups: 1 a double-quoted token, 2 a single-quoted token, 3 a bare token. */
     private static final Pattern TOKEN = Pattern.compile("\"((?:[^\"\\\\]|\\\\.)*+)\"|'([^']*)'|(\\S+)");
+
     private static final Pattern ESCAPE = Pattern.compile("\\\\(?:x(\\p{XDigit}{2})|(.))");
 
     /** @param attributes all name-value pairs of the line, such as {@code seq} and {@code startoffset} */
@@ -74,6 +76,7 @@ public record Manifest(List<Entry> entries) {
 
     /** An editor may have saved it with a byte order mark. */
     private static String decode(byte[] bytes) {
+        // The UTF-16 byte order mark is FE FF or FF FE.
         boolean isUtf16 = bytes.length > 1 && (bytes[0] ^ bytes[1]) == 1 && (bytes[0] & 0xfe) == 0xfe;
         return new String(bytes, isUtf16 ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8)
                 .replaceFirst("^\uFEFF", "");

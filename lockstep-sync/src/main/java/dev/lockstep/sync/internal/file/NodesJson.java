@@ -41,6 +41,7 @@ final class NodesJson {
                 .filter(node ->
                         !node.group(4).equals("0") && servers.stream().noneMatch(files -> isSnapshotOf(node, files)))
                 .toList();
+        // A file whose name has no node ID may be the renamed snapshot of a missing shard.
         long renamedFiles = servers.stream()
                 .filter(files -> primaries.stream().noneMatch(node -> isSnapshotOf(node, files)))
                 .count();

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 public final class VerifiedServerData implements AutoCloseable {
     /* Later passes stop where this one did, so they ignore whatever a running server appends. */
 
-    /** So many hexadecimal digits end a diskless transfer. {@code redis-cli --rdb -} cannot cut them off. */
+    /** The length of the hexadecimal EOF mark of a diskless transfer, which {@code redis-cli --rdb -} leaves at the end of its output. */
     private static final int EOF_MARK_LENGTH = 40;
 
     private final ServerFiles server;
@@ -175,7 +175,9 @@ public final class VerifiedServerData implements AutoCloseable {
             }
         }
 
-        /** A server ignores what follows a snapshot that is a file of its own, such as the mark of a diskless transfer. */
+        /**
+         * Whether the bytes after the snapshot are to be ignored, as a server would: an EOF mark, or anything but commands in an .rdb file.
+         */
         private boolean endsWithPadding() throws IOException {
             if (!isSnapshotComplete) {
                 return false;
@@ -184,7 +186,7 @@ public final class VerifiedServerData implements AutoCloseable {
             if (next.matches("[0-9a-f]{" + EOF_MARK_LENGTH + "}")) {
                 return true;
             }
-            // Under another name it may be an append-only file, whose first command is damaged.
+            // Without the .rdb extension, this may be an AOF file with an RDB preamble and a damaged first command.
             if (next.isEmpty()
                     || next.startsWith("*")
                     || next.startsWith("#")

@@ -29,10 +29,14 @@ public record KeyFilter(List<Glob> include, List<Glob> exclude) {
         return include.isEmpty() && exclude.isEmpty();
     }
 
-    /** Whether the patterns select a key. A key under a load's temporary name is matched by its final name. */
-    public boolean matchesRealName(byte[] key) {
-        byte[] real = Staging.finalNameOf(key);
-        return real == key ? matches(key) : matchesRealName(real);
+    /**
+     * Whether the patterns select a key. A load of files may build a key under a temporary name that wraps its final name; the patterns are
+     * applied to the final name.
+     */
+    public boolean matchesFinalName(byte[] key) {
+        byte[] finalName = Staging.finalNameOf(key);
+        // The same array is returned if the name is not temporary.
+        return finalName == key ? matches(key) : matchesFinalName(finalName);
     }
 
     private boolean matches(byte[] key) {
@@ -42,7 +46,7 @@ public record KeyFilter(List<Glob> include, List<Glob> exclude) {
 
     /** Whether the patterns select a key, and it is not one of a copy's metadata keys. */
     public boolean selectsUserKey(byte[] key) {
-        return !MetadataKeys.isMetadataKey(ByteBuffer.wrap(key)) && matchesRealName(key);
+        return !MetadataKeys.isMetadataKey(ByteBuffer.wrap(key)) && matchesFinalName(key);
     }
 
     /** The pattern for {@code SCAN MATCH}; null unless there is exactly one include pattern. */

@@ -159,6 +159,8 @@ public final class KeyMapping {
         if (staging.isNone()) {
             return revertPrefixes(target);
         }
+        // Remove the temporary name, undo the prefix mapping, and accept the result only if it maps forward to the
+        // same name.
         byte[] finalName = Staging.finalNameOf(target);
         byte[] source = staging.loadsTempKey(finalName) ? finalName : revertPrefixes(finalName);
         if (source != null && Arrays.equals(targetName(source), target)) {
@@ -180,6 +182,8 @@ public final class KeyMapping {
 
     /** Why a key of the source cannot have its name at the target, as text for the user; null if it can. */
     public @Nullable String findConflict(byte[] source) {
+        // applyPrefixes returns the same array if no prefix matches. Such a key conflicts if it begins with one of the
+        // new prefixes.
         byte[] name = applyPrefixes(source);
         if (name != source && MetadataKeys.isMetadataKey(ByteBuffer.wrap(name))) {
             return "the key '" + KeyText.abbreviate(source) + "' would become '" + KeyText.abbreviate(name)

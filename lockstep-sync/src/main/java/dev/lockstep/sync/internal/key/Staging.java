@@ -30,7 +30,7 @@ public record Staging(boolean sharded, boolean stagesAllKeys, BitSet sharedSlots
 
     /** Why a key is staged. */
     public enum Kind {
-        /** It gets its final name at the end, if the target lacks that key. */
+        /** The key is renamed at the end of the load, and only if the target lacks it. */
         MISSING(':'),
         /** Another shard may hold a key of this name. */
         SHARED('+'),
@@ -54,7 +54,7 @@ public record Staging(boolean sharded, boolean stagesAllKeys, BitSet sharedSlots
         return new Staging(sharded, stagesAllKeys, sharedSlots, true);
     }
 
-    /** The staging that is left once the files of all shards are loaded. */
+    /** The staging that remains once the files of all shards are loaded: only {@link Kind#MISSING}. */
     public Staging afterShards() {
         return new Staging(sharded, stagesAllKeys, new BitSet(), false);
     }

@@ -8,8 +8,9 @@ import java.util.concurrent.TimeUnit;
 /** Applies the user's rate limit to the reads of a key-by-key copy, and adapts the batch size. Confined to one thread. */
 final class BatchPacer {
 
-    /* Large batches hide the round trips to a distant site. Under a low rate limit they would cause bursts and long pauses, in which
-     * the session checks nothing. So a batch shrinks after a long wait for the rate limit, but never because the servers are slow. */
+    /* Large batches amortize the round trips on a slow network. Under a low rate limit they would cause bursts and long sleeps, during
+     * which the worker runs none of its periodic checks. So a batch shrinks after a long wait for the rate limit, but never because the
+     * servers are slow. */
 
     private static final int INITIAL_LIMITED_BATCH_SIZE = 8;
     private static final int LOW_LATENCY_BATCH_SIZE = 2_000;
@@ -51,6 +52,7 @@ final class BatchPacer {
 
     private void await(RateLimiter limiter, long count) throws InterruptedException {
         if (count > 0) {
+            // reserve(0) takes no permits, and returns the current wait.
             waitedNanos += limiter.reserve(0);
             limiter.acquire(count);
         }

@@ -12,19 +12,20 @@ import java.util.function.Consumer;
  */
 final class CatchUpRequests {
 
-    /* A request starts after a barrier on the change feeds and a read of the command statistics. By then each earlier change is queued, or
-     * a round is requested for it. The request waits for that round, and then for the keys queued so far, which include those that the
-     * round could not read.
-     *
-     * A flush during that round may remove a key before the round has read it, so that the target keeps an old value. The next round
-     * deletes that key, so the request waits for one more. It ignores later flushes, which hide nothing that it waits for and could delay
-     * it forever. */
+    /* The source reports changed keys through change feeds (client tracking or keyspace notifications). A request starts only after a
+     * barrier on those feeds and a read of the command statistics. By then each earlier change is queued, or a round is requested for it.
+     * The request then waits for three things in turn:
+     * 1. The last requested round. After a gap (lost notifications), it starts over with the first round after the gap.
+     * 2. One more round if the source was flushed meanwhile, since the target may keep a key that vanished before it was scanned. Later
+     * flushes are ignored: they hide no earlier write, and could delay the request forever.
+     * 3. The keys queued so far, including those that the round could not read. */
 
     /** A request that suspends the throttling of large-key reads. */
     static final class Urgent extends CompletableFuture<Void> {}
 
     private static final class WaitState {
         long requiredRound;
+        /** Whether {@link #requiredRound} has already been extended for flushes. */
         boolean coversFlush;
         /** The last dirty-key entry to wait for; -1 until the round has completed. */
         long requiredSequence = -1;
@@ -63,12 +64,12 @@ final class CatchUpRequests {
                 .toList();
     }
 
-    /** @param fenced requests made before the latest barrier on the change feeds */
-    void start(List<CompletableFuture<Void>> fenced) {
-        fenced.forEach(request -> stateByRequest.put(request, new WaitState(rounds.lastRequested())));
+    /** Starts requests that were made before the latest barrier on the change feeds. */
+    void start(List<CompletableFuture<Void>> requestsBeforeBarrier) {
+        requestsBeforeBarrier.forEach(request -> stateByRequest.put(request, new WaitState(rounds.lastRequested())));
     }
 
-    /** Whether no request that has begun waits for this worker. */
+    /** Whether this worker has fulfilled all started requests. */
     boolean isEmpty() {
         return stateByRequest.values().stream().allMatch(state -> state.isFulfilled);
     }

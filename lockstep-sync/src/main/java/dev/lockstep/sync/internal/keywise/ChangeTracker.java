@@ -40,13 +40,15 @@ final class ChangeTracker implements AutoCloseable {
     private final KeySelection selection;
     private final FlushTracker flushes = new FlushTracker();
     private final DirtyKeyQueue dirtyKeys;
+    /** The streams and HyperLogLogs, which can change without a notification. */
     private final SilentlyChangingKeys silentKeys;
+
     private final RoundSchedule rounds;
     private final ChangeDetection.Kind feedKind;
     private final ServerAccess access;
     private final Map<Primary, NodeFeeds> feeds = new LinkedHashMap<>();
     private final boolean isFeedConfigVerified;
-    private final Map<Primary, CommandCounts> counts = new HashMap<>();
+    private final Map<Primary, CommandCounts> commandCountsByPrimary = new HashMap<>();
     private FeedTrust trust;
 
     /** @param databases the source's databases of which the target may have keys; the session adds to them */
@@ -84,13 +86,13 @@ final class ChangeTracker implements AutoCloseable {
                             selection));
         }
         if (feeds.size() > source.primaries().size()
-                || counts.size() > source.primaries().size()) {
+                || commandCountsByPrimary.size() > source.primaries().size()) {
             for (Primary primary : List.copyOf(feeds.keySet())) {
                 if (!source.primaries().contains(primary)) {
                     Objects.requireNonNull(feeds.remove(primary)).close();
                 }
             }
-            counts.keySet().retainAll(source.primaries());
+            commandCountsByPrimary.keySet().retainAll(source.primaries());
         }
     }
 
@@ -109,7 +111,10 @@ final class ChangeTracker implements AutoCloseable {
         }
     }
 
-    /** Whether the latest flushes have certainly emptied only databases that are not copied. A feed that fails here causes a gap. */
+    /**
+     * Whether the latest flushes have certainly emptied only databases that are not copied. A flush notification names no database, so this
+     * samples each copied database for a key that is older than the flush. A feed that fails here causes a gap.
+     */
     private boolean flushesSparedCopiedDatabases() throws RetryLaterException, InterruptedException {
         if (!areFeedsTrusted()) {
             return false;
@@ -137,7 +142,7 @@ final class ChangeTracker implements AutoCloseable {
      * changed.
      */
     boolean readCounters() throws RetryLaterException, InterruptedException {
-        if (!counts.keySet().containsAll(source.primaries())) {
+        if (!commandCountsByPrimary.keySet().containsAll(source.primaries())) {
             repairFeeds(); // its feeds must be open before the round that a new primary causes
         }
         if (feedKind == ChangeDetection.Kind.EVENTS
@@ -150,10 +155,11 @@ final class ChangeTracker implements AutoCloseable {
         Set<Unreported> unreported = new HashSet<>();
         for (int i = 0; i < infos.size(); i++) {
             CommandCounts current = CommandCounts.of(infos.get(i));
-            CommandCounts before = counts.put(source.primaries().get(i), current);
+            CommandCounts before = commandCountsByPrimary.put(source.primaries().get(i), current);
             if (before != null) {
                 unreported.addAll(current.unreportedChangesSince(before, feedKind));
             } else if (feedKind != ChangeDetection.Kind.NONE) {
+                // A newly connected primary may have changed any key before its feeds were open.
                 unreported.add(Unreported.EVERYTHING);
             }
         }
@@ -176,6 +182,7 @@ final class ChangeTracker implements AutoCloseable {
         repairFeeds();
     }
 
+    /** Waits until every feed has delivered the notifications that the source has sent so far. */
     private void awaitFence() throws InterruptedException {
         feeds.values().forEach(NodeFeeds::beginFence);
         for (NodeFeeds node : feeds.values()) {
@@ -197,7 +204,7 @@ final class ChangeTracker implements AutoCloseable {
 
     /** Whether feeds and command counts together reveal every change. If not, only a round does. */
     boolean seesAllChanges() {
-        return areFeedsTrusted() && counts.values().stream().allMatch(CommandCounts::areAvailable);
+        return areFeedsTrusted() && commandCountsByPrimary.values().stream().allMatch(CommandCounts::areAvailable);
     }
 
     /** As {@link #seesAllChanges}, and the source's settings confirm it. Otherwise events may be on for some commands only. */
@@ -212,14 +219,16 @@ final class ChangeTracker implements AutoCloseable {
     boolean canAuditFeeds() {
         return trust != FeedTrust.NONE
                 && rounds.hasCompleted(rounds.firstAfterGapOrFlush())
-                && counts.values().stream().allMatch(CommandCounts::areAvailable);
+                && commandCountsByPrimary.values().stream().allMatch(CommandCounts::areAvailable);
     }
 
     void distrustFeeds() {
         trust = FeedTrust.NONE;
     }
 
-    /** Call it when a complete round has found no unreported change. It trusts the feeds if every primary has reported some key. */
+    /**
+     * Call this when a complete round has found no unreported change. Unproven feeds become trusted if every primary has reported a key.
+     */
     void trustFeeds() {
         if (trust == FeedTrust.UNPROVEN && feeds.values().stream().allMatch(NodeFeeds::hasReportedKeys)) {
             trust = FeedTrust.TRUSTED;

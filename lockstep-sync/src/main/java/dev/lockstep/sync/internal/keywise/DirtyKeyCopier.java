@@ -18,14 +18,15 @@ import java.util.Set;
 import java.util.function.BiPredicate;
 
 /**
- * Drains the {@link DirtyKeyQueue} of a key-by-key copy, and copies its keys to the target. Large keys are deferred until the
- * {@link DumpBudget} allows another read. Serves one session (from connecting until the next failure), and is confined to one thread.
+ * Drains the queue of changed ("dirty") keys of a key-by-key copy, and copies them to the target. A large key is <em>deferred</em> until
+ * the {@link DumpBudget}, which limits the load on the source, allows another read. A key that cannot be read right now is
+ * <em>postponed</em> for a retry. Serves one session (from connecting until the next failure), and is confined to one thread.
  */
 final class DirtyKeyCopier {
 
     private final SourcePrimaries source;
     private final KeyCopier copier;
-    private final KeywiseCopier.SharedState setup;
+    private final KeywiseCopier.SharedState shared;
     private final CopyContext context;
     private final DirtyKeyQueue dirtyKeys;
     private final Set<Integer> databases;
@@ -34,13 +35,13 @@ final class DirtyKeyCopier {
     DirtyKeyCopier(
             SourcePrimaries source,
             KeyCopier copier,
-            KeywiseCopier.SharedState setup,
+            KeywiseCopier.SharedState shared,
             DirtyKeyQueue dirtyKeys,
             Set<Integer> databases) {
         this.source = source;
         this.copier = copier;
-        this.setup = setup;
-        this.context = setup.context();
+        this.shared = shared;
+        this.context = shared.context();
         this.dirtyKeys = dirtyKeys;
         this.databases = databases;
     }
@@ -49,17 +50,19 @@ final class DirtyKeyCopier {
      * Copies the next batch, and returns how many queue entries it took.
      *
      * @param urgent whether large keys are read without deferral
-     * @param sequenceAtRoundEnd an entry up to this number may be for a key that the target had before the session, and that a client
-     *     deleted before a full scan could read it. For later entries, the target has only keys that this session wrote.
+     * @param sequenceAtRoundEnd the queue's sequence number when a full scan had ended. For a later entry, the target can have the key only
+     *     if this session wrote it, so needless deletions are skipped. An earlier entry may be for an older key of the target that a client
+     *     deleted before the scan read it
      */
     int copyBatch(int maxKeys, boolean urgent, long sequenceAtRoundEnd)
             throws RetryLaterException, InterruptedException {
         List<DirtyKey> taken = dirtyKeys.take(maxKeys);
         List<DirtyKey> deferred = urgent ? dirtyKeys.takeDeferred(maxKeys, (key, bytes) -> true) : List.of();
         if (taken.stream().anyMatch(entry -> entry.key().database() == DirtyKeyQueue.ANY_DATABASE)) {
-            source.databases().values().forEach(databases::addAll); // the change may have been a database's first
+            source.databases().values().forEach(databases::addAll); // the change may be the first key of a new database
         }
         Map<DatabaseKey, DirtyKey> keys = resolveDatabases(taken);
+        // A suspected key only may have changed. Skip it if a cheap summary of its value is unchanged.
         keys.keySet()
                 .removeAll(copier.findUnchanged(sortedByDatabase(keys).stream()
                         .filter(key -> entryOf(key, keys).suspected())
@@ -104,7 +107,7 @@ final class DirtyKeyCopier {
 
     /** Admits the large keys that may be read again at this moment, by their sizes. */
     BiPredicate<DatabaseKey, Long> largeKeyAllowance() {
-        DumpBudget.Allowance allowance = setup.dumpBudget().allowance(context.nowNanos());
+        DumpBudget.Allowance allowance = shared.dumpBudget().allowance(context.nowNanos());
         return (key, bytes) -> {
             Primary owner = source.ownerOf(key);
             return owner != null && allowance.admits(owner.shard(), bytes);
@@ -120,9 +123,9 @@ final class DirtyKeyCopier {
         Map<String, Long> cooldownEndByShard = new HashMap<>();
         source.primaries()
                 .forEach(primary -> cooldownEndByShard.put(
-                        primary.shard(), setup.dumpBudget().cooldownEndNanos(primary.shard(), context.nowNanos())));
+                        primary.shard(), shared.dumpBudget().cooldownEndNanos(primary.shard(), context.nowNanos())));
         Outcome outcome = copyAndCharge(sortedByDatabase(keys), true);
-        // Confirmed, to force a full read: a summary does not show every change that a scan suspects.
+        // Requeue as confirmed changes, to force a full read: the cheap summary check could miss the change.
         outcome.unread()
                 .forEach(key -> dirtyKeys.postpone(key, entryOf(key, keys).confirmed()));
         dirtyKeys.finishBatch();
@@ -131,19 +134,23 @@ final class DirtyKeyCopier {
             long waitedNanos = cost.differed()
                     ? cooldownEndByShard.getOrDefault(cost.shard(), dirtySinceNanos) - dirtySinceNanos
                     : 0;
-            String warning = setup.hotKeys()
+            String warning = shared.hotKeys()
                     .onLargeKeyRead(cost.key(), cost.nanos(), waitedNanos, context.nowNanos() - dirtySinceNanos);
             if (warning != null) {
-                setup.progress().warnHotKey(warning);
+                shared.progress().warnHotKey(warning);
             }
         }
     }
 
-    /** Copies keys that an {@link #largeKeyAllowance} has admitted. */
+    /**
+     * Copies keys that a {@link #largeKeyAllowance} has admitted, and charges the read time to the budget.
+     *
+     * @param areDirty true if the keys come from the queue, false if from a scan
+     */
     Outcome copyAndCharge(List<DatabaseKey> keys, boolean areDirty) throws RetryLaterException, InterruptedException {
         long startNanos = context.nowNanos();
         Outcome outcome = copier.copy(keys, areDirty, LargeKeyMode.MEASURE);
-        outcome.costs().forEach(cost -> setup.dumpBudget().charge(cost.shard(), cost.nanos(), startNanos));
+        outcome.costs().forEach(cost -> shared.dumpBudget().charge(cost.shard(), cost.nanos(), startNanos));
         return outcome;
     }
 }

@@ -165,6 +165,7 @@ final class DirtyKeyQueue {
         defer(new DirtyKey(key, ++latestSequence, sinceNanos, true), bytes);
     }
 
+    /** Updates the size totals for a removed or added entry, or both. Drops all entries if the memory limit is exceeded. */
     private void account(@Nullable DirtyKey removed, @Nullable DirtyKey added) {
         waitingBytes += backlogBytes(added) - backlogBytes(removed);
         heapBytes += heapBytesOf(added) - heapBytesOf(removed);
@@ -175,7 +176,7 @@ final class DirtyKeyQueue {
         }
     }
 
-    /** At least 1 for a changed key, since the empty name is a key too. */
+    /** An entry's weight in the reported backlog: its name's length plus one, so that the empty name counts too. Suspected keys count 0. */
     private static int backlogBytes(@Nullable DirtyKey entry) {
         return entry == null || entry.suspected() ? 0 : entry.key().name().remaining() + 1;
     }

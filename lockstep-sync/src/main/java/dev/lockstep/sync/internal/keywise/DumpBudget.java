@@ -14,7 +14,10 @@ final class DumpBudget {
     /* A read is admitted by an estimate, and charged afterwards by its measured time. So a key of any size gets its turn, and a wrong
      * estimate does not change the share. */
 
-    /** The most unused time that a primary accumulates. A high-latency copy has few iterations, and must read several keys in each. */
+    /**
+     * The limit on the idle time that a primary saves up as credit. Credit lets a copy over a slow network, which sends few batches, read
+     * several large keys in each.
+     */
     private static final long MAX_CREDIT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** Admits the keys of one batch, one after another. */

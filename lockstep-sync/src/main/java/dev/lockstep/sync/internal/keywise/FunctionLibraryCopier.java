@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Makes the target's function libraries equal to the source's in a key-by-key copy. Key notifications do not cover functions, so they are
- * listed and compared. Thread-safe.
+ * listed and compared. Each worker thread reads the primaries of its own partition of the source. Thread-safe.
  */
 final class FunctionLibraryCopier {
 
@@ -50,6 +50,7 @@ final class FunctionLibraryCopier {
         Map<String, byte[]> libraries = read(source);
         lock.lockInterruptibly();
         try {
+            // A null result removes the worker's entry, so that nothing is written.
             librariesByWorker.compute(partition, (ignored, before) -> libraries);
             if (librariesByWorker.size() == partitions.size()) {
                 Map<String, byte[]> wanted = new TreeMap<>();
@@ -89,6 +90,8 @@ final class FunctionLibraryCopier {
         for (ServerConnection node : target.connections()) {
             // A target that lacks FUNCTION is an error only if the source has libraries.
             Map<String, byte[]> present = parseLibraries(wanted.isEmpty() ? node.callOrError(LIST) : node.call(LIST));
+            // A named copy shares the target with other copies. Claiming a library fails if the target has different
+            // code under that name that this copy did not load.
             if (target.metadataKeys().isNamed()) {
                 present.keySet().retainAll(wanted.keySet()); // the others may belong to other copies
                 for (Map.Entry<String, byte[]> library : wanted.entrySet()) {

@@ -73,27 +73,30 @@ final class KeyCopier {
     private final ValueReader reader;
     private final ValueWriter writer;
     private final CopyContext context;
-    private final KeywiseCopier.SharedState setup;
+    private final KeywiseCopier.SharedState shared;
+    /** A digest of each value written to the target, by which unchanged values are recognized. */
     private final WrittenValueDigests digests;
+    /** The streams and HyperLogLogs, with their last summaries. */
     private final SilentlyChangingKeys silentKeys;
+
     private final BatchPacer pacer;
-    private final LargeKeyFailures stuckKeys;
+    private final LargeKeyFailures largeKeyFailures;
 
     KeyCopier(
             ValueReader reader,
             ValueWriter writer,
-            KeywiseCopier.SharedState setup,
+            KeywiseCopier.SharedState shared,
             WorkerPartition partition,
             SilentlyChangingKeys silentKeys,
             BatchPacer pacer) {
         this.reader = reader;
         this.writer = writer;
-        this.context = setup.context();
-        this.setup = setup;
-        this.digests = new WrittenValueDigests(partition.fractionOf(setup.heapBytes() / 8), context.newHash());
+        this.context = shared.context();
+        this.shared = shared;
+        this.digests = new WrittenValueDigests(partition.fractionOf(shared.heapBytes() / 8), context.newHash());
         this.silentKeys = silentKeys;
         this.pacer = pacer;
-        this.stuckKeys = context.stuckKeys();
+        this.largeKeyFailures = context.largeKeyFailures();
     }
 
     /**
@@ -115,10 +118,12 @@ final class KeyCopier {
             throws RetryLaterException, InterruptedException {
         Outcome outcome = new Outcome(new ArrayList<>(), new ArrayList<>(), new LinkedHashMap<>(), new ArrayList<>());
         pacer.acquireKeys(requested.size());
+        // Step 1: read the sizes (0 if the key is missing, negative if unknown), defer large keys, and choose the
+        // summaries to read.
         long[] reportedSizes = reader.readSizes(requested);
         List<DatabaseKey> keys = new ArrayList<>();
         long[] sizes = new long[reportedSizes.length];
-        List<DatabaseKey> untyped = new ArrayList<>();
+        List<DatabaseKey> possibleStreams = new ArrayList<>();
         Map<DatabaseKey, RespCommand> summaries = new HashMap<>();
         for (int i = 0; i < reportedSizes.length; i++) {
             DatabaseKey key = requested.get(i);
@@ -132,7 +137,7 @@ final class KeyCopier {
                                     && reportedSizes[i] >= DumpCost.LARGE_BYTES))) {
                 outcome.deferred().put(key, size);
                 if (areDirty) {
-                    notifyTouched(key);
+                    notifyKeyChanged(key);
                 }
                 continue;
             }
@@ -142,10 +147,13 @@ final class KeyCopier {
             if (summary != null) {
                 summaries.put(key, summary);
             } else if (!areDirty && last == WrittenValueDigests.LastWritten.NOTHING && size >= TYPE_CHECK_MIN_BYTES) {
-                untyped.add(key);
+                possibleStreams.add(key);
             }
         }
-        reader.findStreams(untyped).forEach(key -> summaries.put(key, KeySummary.NONE.commandForRead(key, true)));
+        reader.findStreams(possibleStreams)
+                .forEach(key -> summaries.put(key, KeySummary.NONE.commandForRead(key, true)));
+        // Step 2: read and write the values in batches of limited size. A failure is attributed to the batch's largest
+        // key.
         for (int from = 0, to = 0; from < keys.size(); from = to) {
             int largest = from;
             long batchBytes = 0;
@@ -155,7 +163,7 @@ final class KeyCopier {
             }
             List<DatabaseKey> batch = keys.subList(from, to);
             ReadTimer timer = mode == LargeKeyMode.MEASURE ? new ReadTimer() : null;
-            setup.valueMemory().acquire(batchBytes);
+            shared.valueMemory().acquire(batchBytes);
             try {
                 int unreadBefore = outcome.unread().size();
                 int chunkSize = timer == null ? pacer.chunkSize() : batch.size();
@@ -169,7 +177,8 @@ final class KeyCopier {
                 }
                 for (Pending<List<Value>> read : reads) {
                     List<Value> values = read.await();
-                    // Neither side has these. Tracking names no database, so that is usual in all databases but one.
+                    // Skip keys that neither side has. They are common, because a tracking notification names no
+                    // database, so the key is tried in all.
                     values.removeIf(value -> value.payload() == null
                             && digests.lastWritten(value.key()) == WrittenValueDigests.LastWritten.NOTHING
                             && existsOnlyIfWritten.test(value.key()));
@@ -182,11 +191,11 @@ final class KeyCopier {
                     reader.followSlotMoves();
                 }
             } catch (RetryLaterException e) {
-                throw stuckKeys.recordFailure(keys.get(largest), sizes[largest], e);
+                throw largeKeyFailures.recordFailure(keys.get(largest), sizes[largest], e);
             } finally {
-                setup.valueMemory().release(batchBytes);
+                shared.valueMemory().release(batchBytes);
             }
-            batch.forEach(stuckKeys::recordSuccess);
+            batch.forEach(largeKeyFailures::recordSuccess);
         }
         return outcome;
     }
@@ -218,7 +227,7 @@ final class KeyCopier {
         return payload == null ? 1 : payload.length;
     }
 
-    /** Those of these streams and HyperLogLogs whose summary shows that they have not changed without a report. */
+    /** Returns those of the given streams and HyperLogLogs whose summary is unchanged. */
     Set<DatabaseKey> findUnchanged(List<DatabaseKey> suspected) throws RetryLaterException, InterruptedException {
         List<DatabaseKey> keys = suspected.stream()
                 .filter(key -> silentKeys.recheckCommand(key) != null)
@@ -248,7 +257,7 @@ final class KeyCopier {
         digests.forgetExpiry(key);
     }
 
-    private void notifyTouched(DatabaseKey key) {
+    private void notifyKeyChanged(DatabaseKey key) {
         if (context.changedKeys().hasListeners()) {
             DatabaseKey targetKey = context.selection().toTargetKey(key);
             context.changedKeys().onKeyChanged(targetKey.database(), targetKey.bytes());
@@ -256,8 +265,8 @@ final class KeyCopier {
     }
 
     private void checkFits(DatabaseKey key, long size) {
-        if (size > ValueSizeLimit.maxBytes(setup.heapBytes())) {
-            throw new OperatorNeededException(ValueSizeLimit.tooLargeMessage(key, size, setup.heapBytes()));
+        if (size > ValueSizeLimit.maxBytes(shared.heapBytes())) {
+            throw new OperatorNeededException(ValueSizeLimit.tooLargeMessage(key, size, shared.heapBytes()));
         }
     }
 
@@ -278,28 +287,30 @@ final class KeyCopier {
             }
             // A comparison may have seen a key between a change and its reversal, so it must check the key again.
             if (differs || areDirty) {
-                notifyTouched(value.key());
+                notifyKeyChanged(value.key());
             }
             byte[] payload = value.payload();
             bytes += payload == null ? 0 : payload.length;
         }
         if (!toWrite.isEmpty()) {
-            setup.abandonment().checkNotFlushed(toWrite.stream().anyMatch(value -> value.payload() == null));
+            // Throws if the application has moved to another primary and this one may have been flushed since, which
+            // must not empty the target.
+            shared.abandonment().checkNotFlushed(toWrite.stream().anyMatch(value -> value.payload() == null));
         }
         writer.put(toWrite);
         for (Value value : values) {
             byte[] payload = value.payload();
             if (areDirty) {
-                setup.progress().forShard(value.shard()).onChangedKeyRead();
+                shared.progress().forShard(value.shard()).onChangedKeyRead();
             } else if (payload != null) {
-                setup.progress().forShard(value.shard()).onScannedValueRead(payload.length);
+                shared.progress().forShard(value.shard()).onScannedValueRead(payload.length);
             }
         }
         pacer.acquireBytes(bytes);
         return differing;
     }
 
-    /** Whether the target must be written to. */
+    /** Records the value's digest, and returns whether the value must be written to the target. */
     private boolean recordAndCheckChanged(Value value, Outcome outcome) {
         byte[] payload = value.payload();
         boolean changesSilently = silentKeys.onKeyRead(value.key(), payload, value.summary());
@@ -311,13 +322,15 @@ final class KeyCopier {
         }
         WrittenValueDigests.Change change =
                 digests.put(value.key(), payload, value.expireAtMillis(), value.toleranceMillis());
-        boolean certain = switch (change) {
+        // Different bytes of equal length prove a change only for a string, since a hash table may just be reordered.
+        // A different expiry proves one only if it was read exactly.
+        boolean certainlyChanged = switch (change) {
             case NEW, LENGTH -> true;
             case BYTES -> SilentlyChangingKeys.isString(payload);
             case EXPIRY -> value.toleranceMillis() == 0;
             case NONE, UNKNOWN -> false;
         };
-        if (certain && !changesSilently) {
+        if (certainlyChanged && !changesSilently) {
             outcome.changed().add(value.key());
         }
         return change != WrittenValueDigests.Change.NONE;
@@ -329,10 +342,10 @@ final class KeyCopier {
             return false;
         }
         DatabaseKey targetKey = context.selection().toTargetKey(value.key());
-        if (targetKey.database() >= context.databases() && value.payload() != null) {
+        if (targetKey.database() >= context.databaseCount() && value.payload() != null) {
             throw new OperatorNeededException("The source has the " + targetKey + ", and the target has only "
-                    + context.databases() + " databases. Choose some with --databases, or another target");
+                    + context.databaseCount() + " databases. Choose some with --databases, or another target");
         }
-        return targetKey.database() < context.databases();
+        return targetKey.database() < context.databaseCount();
     }
 }

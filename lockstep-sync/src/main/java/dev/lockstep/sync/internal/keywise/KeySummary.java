@@ -31,7 +31,7 @@ record KeySummary(@Nullable Long digest, int maxPending, long bytes) {
     /** With more pending entries the query is no longer cheap. */
     private static final int PENDING_LIMIT = 256;
 
-    /** So many more entries than last time may be pending at a read. */
+    /** Added to the last known count of pending entries for the next query's COUNT, in case there are more by then. */
     private static final int PENDING_HEADROOM = 32;
 
     /** PFCOUNT changes only the header. */
@@ -39,7 +39,9 @@ record KeySummary(@Nullable Long digest, int maxPending, long bytes) {
 
     private static final long RESP_OVERHEAD_BYTES = 8;
 
-    /** The command to send with the key's next DUMP. */
+    /**
+     * The summary command to send with the key's next DUMP. Above {@link #PENDING_LIMIT} it uses COUNT 1, only to learn the pending count.
+     */
     RespCommand commandForRead(DatabaseKey key, boolean isStream) {
         return summaryCommand(
                 key, isStream, maxPending > PENDING_LIMIT ? 1 : Math.min(PENDING_LIMIT, maxPending + PENDING_HEADROOM));
@@ -65,6 +67,7 @@ record KeySummary(@Nullable Long digest, int maxPending, long bytes) {
     /** @param reply the reply to either command; may be an error */
     static KeySummary of(Reply reply, SipHash hash) {
         hash.reset();
+        // A bulk string is a HyperLogLog's header.
         if (reply instanceof Reply.Bulk) {
             long bytes = hashReply(reply, hash);
             hash.finish();
@@ -108,6 +111,7 @@ record KeySummary(@Nullable Long digest, int maxPending, long bytes) {
 
     private static long hashReply(Reply reply, SipHash hash) {
         byte[] text = reply.bytes();
+        // A length prefix keeps different structures apart. It is negative for anything but a string.
         hash.add(text == null ? -1 - reply.elements().size() : text.length);
         if (text == null) {
             hash.add(reply.number(Long.MIN_VALUE));

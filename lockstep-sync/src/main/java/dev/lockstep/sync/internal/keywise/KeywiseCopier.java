@@ -38,7 +38,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     /** A caller of {@link #inSyncCondition} with a shorter timeout is assumed to be polling. */
     private static final Duration POLLING_THRESHOLD = Duration.ofSeconds(1);
 
-    /** A caller of {@link #inSyncCondition}. */
+    /** A caller of {@link #inSyncCondition}: the catch-up request that it waits for, and when it gives up. */
     private record Waiter(CompletableFuture<Void> request, long deadlineNanos) {
         boolean hasTimedOut(long nowNanos) {
             return nowNanos - deadlineNanos >= 0;
@@ -49,7 +49,8 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
      * The state shared by all sessions and workers.
      *
      * @param throttle limits the reads, and so the writes
-     * @param heapBytes the heap size, of which dirty keys, digests and single values each get a fraction
+     * @param heapBytes the heap size; the queue of changed keys, the hashes of written values and the values in flight each get a fraction
+     * @param partitions the slots and the queue of changed keys of each worker
      * @param feedsMissedChange whether a round has found a change that no feed reported
      */
     record SharedState(
@@ -65,14 +66,15 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
             ValueMemoryLimiter valueMemory,
             AtomicBoolean feedsMissedChange) {}
 
-    private final SharedState setup;
+    private final SharedState shared;
     private final Consumer<ChangeDetection> onDetectionChange;
 
     private final Set<CompletableFuture<Void>> catchUpRequests = ConcurrentHashMap.newKeySet();
-    private volatile @Nullable RuntimeException endedWith;
+    private volatile @Nullable RuntimeException exitCause;
 
     private ChangeDetection.@Nullable Kind announcedKind;
-    private long liveSessions;
+    /** The number of ended sessions in which every worker finished its first round. */
+    private long liveSessionCount;
 
     /** The callers that have not seen their result yet. Guarded by this. */
     private final List<Waiter> waiters = new ArrayList<>();
@@ -88,7 +90,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
         long heapBytes = Runtime.getRuntime().maxMemory();
         List<WorkerPartition> partitions = WorkerPartition.createAll(
                 context.selection(), source.isSharded() ? source.shards() : List.of(), heapBytes, context::nowNanos);
-        this.setup = new SharedState(
+        this.shared = new SharedState(
                 source,
                 abandonment,
                 context,
@@ -116,18 +118,18 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
 
     /** How the copy learns of changes: NONE also while it does not trust its feeds, and null before it has connected. Thread-safe. */
     public ChangeDetection.@Nullable Kind changeDetection() {
-        return setup.progress().detection();
+        return shared.progress().detection();
     }
 
     /** Whether {@link #requestUrgentCatchUp} needs no round over all keys, unless something fails. Thread-safe. */
     public boolean seesAllChanges() {
-        return setup.progress().seesAllChanges();
+        return shared.progress().seesAllChanges();
     }
 
     private CompletableFuture<Void> submit(CompletableFuture<Void> request) {
         catchUpRequests.add(request);
-        setup.partitions().forEach(partition -> partition.dirtyKeys().wake());
-        RuntimeException cause = endedWith;
+        shared.partitions().forEach(partition -> partition.dirtyKeys().wake());
+        RuntimeException cause = exitCause;
         if (cause != null) {
             request.completeExceptionally(cause);
         }
@@ -135,13 +137,15 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     }
 
     /**
-     * As {@link #requestUrgentCatchUp}, but large keys stay throttled, and the caller gives up after the timeout. A round may take longer
-     * than any timeout, so the next caller takes over an abandoned request. If that request completed between the two calls, its result may
-     * be stale, and only a polling caller gets it.
+     * Returns a condition that becomes true once the target has caught up. Unlike with {@link #requestUrgentCatchUp}, large keys stay
+     * throttled, and the caller gives up after the timeout.
+     *
+     * <p>A round may take longer than any timeout, so a new caller takes over the request of a caller that has timed out. If that request
+     * has already completed, its result may be stale, so it is reused only for a polling caller.
      */
     @Override
     public synchronized BooleanSupplier inSyncCondition(Duration timeout) {
-        long nowNanos = setup.context().nowNanos();
+        long nowNanos = shared.context().nowNanos();
         if (timeout.compareTo(POLLING_THRESHOLD) >= 0) {
             waiters.removeIf(candidate ->
                     candidate.hasTimedOut(nowNanos) && candidate.request().isDone());
@@ -169,11 +173,11 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     protected void runSession() throws RetryLaterException, InterruptedException {
         allowInterrupt();
         try {
-            setup.abandonment().checkNotFlushed(true);
+            shared.abandonment().checkNotFlushed(true);
             connectAndCopy();
         } catch (RetryLaterException | DivergenceException e) {
             if (!isStopped()) {
-                setup.progress().onSessionFailed();
+                shared.progress().onSessionFailed();
             }
             throw new RetryLaterException(String.valueOf(e.getMessage()));
         }
@@ -183,29 +187,31 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     private void connectAndCopy() throws RetryLaterException, InterruptedException {
         List<KeywiseWorker> workers = new ArrayList<>();
         try (SourcePrimaries source = new SourcePrimaries(
-                        setup.source(), setup.context().selection().slots());
-                TargetNodes target = setup.context().connect()) {
+                        shared.source(), shared.context().selection().slots());
+                TargetNodes target = shared.context().connect()) {
             source.connect();
-            ChangeDetection detection = ChangeDetection.probe(setup.source(), source.addresses());
+            ChangeDetection detection = ChangeDetection.probe(shared.source(), source.addresses());
             if (detection.kind() != announcedKind) {
                 announcedKind = detection.kind();
                 onDetectionChange.accept(detection);
             }
-            setup.context().pendingWipe().runIfPending(target);
-            WorkerGroup group = new WorkerGroup(setup, target);
+            shared.context().pendingWipe().runIfPending(target);
+            WorkerGroup group = new WorkerGroup(shared, target);
             try {
-                for (WorkerPartition partition : setup.partitions()) {
+                for (WorkerPartition partition : shared.partitions()) {
                     partition.dirtyKeys().dropAll();
+                    // A single worker uses this method's connections. With several, each opens its own, except that
+                    // the first reuses the target connections.
                     workers.add(
                             group.size() == 1
                                     ? new KeywiseWorker(
-                                            setup, group, partition, source, target, detection, catchUpRequests)
+                                            shared, group, partition, source, target, detection, catchUpRequests)
                                     : connectWorker(
                                             group,
                                             partition,
                                             workers.isEmpty()
                                                     ? target
-                                                    : setup.context().connect(),
+                                                    : shared.context().connect(),
                                             detection));
                 }
                 source.checkConnections();
@@ -216,7 +222,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
                 group.run(workers);
             } finally {
                 workers.forEach(KeywiseWorker::close);
-                liveSessions += group.isLive() ? 1 : 0;
+                liveSessionCount += group.isLive() ? 1 : 0;
             }
         }
     }
@@ -226,10 +232,10 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
             WorkerGroup group, WorkerPartition partition, TargetNodes target, ChangeDetection detection)
             throws RetryLaterException, InterruptedException {
         SourcePrimaries source =
-                new SourcePrimaries(setup.source(), partition.selection().slots());
+                new SourcePrimaries(shared.source(), partition.selection().slots());
         try {
             source.connect();
-            return new KeywiseWorker(setup, group, partition, source, target, detection, catchUpRequests);
+            return new KeywiseWorker(shared, group, partition, source, target, detection, catchUpRequests);
         } catch (RetryLaterException | InterruptedException | RuntimeException e) {
             source.close();
             target.close();
@@ -239,12 +245,12 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
 
     @Override
     protected long progressCounter() {
-        return liveSessions;
+        return liveSessionCount;
     }
 
     @Override
     protected List<ShardProgress> shardProgress() {
-        return setup.progress().currentShards();
+        return shared.progress().currentShards();
     }
 
     @Override
@@ -252,23 +258,23 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
         RuntimeException failure = isStopped() ? null : cause; // the interrupt of a stop may cause any exception
         super.onExit(failure);
         RuntimeException reason = failure != null ? failure : new OperatorNeededException("The copy was stopped");
-        endedWith = reason;
+        exitCause = reason;
         catchUpRequests.forEach(request -> request.completeExceptionally(reason));
     }
 
     @Override
     public List<SyncProgress.Lane> progress() {
-        return setup.progress().lanes();
+        return shared.progress().lanes();
     }
 
     @Override
     public int shardNumberOf(String shard) {
-        return KeywiseRecords.copyRecordNumberOf(setup.context().options().member);
+        return KeywiseRecords.copyRecordNumberOf(shared.context().options().member);
     }
 
     @Override
     public void close() {
-        stopAll(List.of(this), setup.context().timeout());
+        stopAll(List.of(this), shared.context().timeout());
     }
 
     @Override

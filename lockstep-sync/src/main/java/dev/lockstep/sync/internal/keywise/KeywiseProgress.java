@@ -26,8 +26,8 @@ final class KeywiseProgress {
 
     private static final Logger LOG = LoggerFactory.getLogger(KeywiseProgress.class);
 
-    /* The lag is computed on each read from the dirty-key queues, which the feeds keep filling while the workers wait for a server. All
-     * shards show the same phase and lag: those of the slowest worker. */
+    /* The lag is computed on each read from the workers' queues of changed (dirty) keys, which the feeds keep filling while the workers
+     * wait for a server. All shards show the phase and lag of the slowest worker. The phase DIVERGED here means not started yet, or failed. */
 
     private static final List<ShardRecord.Phase> PHASES_LEAST_ADVANCED_FIRST =
             List.of(ShardRecord.Phase.DIVERGED, ShardRecord.Phase.COPY, ShardRecord.Phase.CATCH_UP);
@@ -68,7 +68,7 @@ final class KeywiseProgress {
                 .toList();
     }
 
-    /** The progress of {@link #currentShards}, at this moment. */
+    /** Returns the current progress in the API's form, with one {@code Lane} for each of {@link #currentShards}. */
     List<SyncProgress.Lane> lanes() {
         List<DirtyKeyQueue.Backlog> backlogs =
                 workers.stream().map(WorkerProgress::backlog).toList();
@@ -93,7 +93,7 @@ final class KeywiseProgress {
                 .orElseThrow();
     }
 
-    /** The session has failed, and no worker runs. */
+    /** Called when the copy has failed and all workers have stopped, before it reconnects. */
     synchronized void onSessionFailed() {
         workers.forEach(worker -> worker.updatePhase(ShardRecord.Phase.DIVERGED, null));
         publish();
@@ -104,7 +104,8 @@ final class KeywiseProgress {
                 .filter(candidate -> workers.stream().anyMatch(worker -> worker.phase == candidate))
                 .findFirst()
                 .orElse(ShardRecord.Phase.LIVE);
-        // Otherwise the listener would hear of an empty source again after each failed attempt.
+        // DIVERGED is not published twice in a row, or the listener would be notified of an empty source again after
+        // each failed attempt.
         if (next != ShardRecord.Phase.DIVERGED || next != phase) {
             for (ShardProgress shard : currentShards()) {
                 shard.setPhase(next);
@@ -134,10 +135,11 @@ final class KeywiseProgress {
         /** @param roundStartNanos the start of the last finished round, if only rounds find changes; otherwise null */
         void setPhase(ShardRecord.Phase next, @Nullable Long roundStartNanos) {
             synchronized (KeywiseProgress.this) {
-                boolean changes = next != phase;
+                boolean phaseChanged = next != phase;
                 updatePhase(next, roundStartNanos);
-                // A shard that gets slots needs the phase too, and one worker is enough to see to that.
-                if (changes || equals(workers.get(0))) {
+                // The first worker publishes even an unchanged phase, so that a shard that has just received slots
+                // gets the phase too.
+                if (phaseChanged || equals(workers.get(0))) {
                     publish();
                 }
             }
@@ -147,6 +149,7 @@ final class KeywiseProgress {
             if (next == ShardRecord.Phase.LIVE) {
                 untrackedSinceNanos = roundStartNanos;
             } else if (untrackedSinceNanos == null) {
+                // A worker that was live stops tracking changes now. An earlier start of the untracked period is kept.
                 untrackedSinceNanos = phase == ShardRecord.Phase.LIVE ? (Long) nanoClock.getAsLong() : roundStartNanos;
             }
             phase = next;
@@ -171,7 +174,7 @@ final class KeywiseProgress {
         }
     }
 
-    /** NONE if any worker relies on rounds. */
+    /** Returns how changes are detected: NONE if any worker relies on rounds, and null before the first worker has reported. */
     ChangeDetection.@Nullable Kind detection() {
         return workers.stream().anyMatch(worker -> worker.detection == ChangeDetection.Kind.NONE)
                 ? ChangeDetection.Kind.NONE
@@ -186,7 +189,7 @@ final class KeywiseProgress {
         events.warnHotKey(warning);
     }
 
-    /** A round has found a change that the feeds did not report. From now on rounds follow each other. */
+    /** Warns that a round has found a change that the feeds did not report, so that rounds run continuously from now on. */
     void warnUnreportedChange(DatabaseKey key) {
         events.warnKeyByKey(
                 "The source has changed the " + key

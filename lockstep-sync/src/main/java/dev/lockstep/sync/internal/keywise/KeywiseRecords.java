@@ -23,14 +23,15 @@ import java.util.TreeMap;
  */
 final class KeywiseRecords {
 
-    /* Each source shard gets a record in phase DIVERGED, so a later PSYNC copy, even of an older release, starts with a full copy. The
-     * record has the shard's replication ID, by which a restarted copy recognizes its source, and cycles of copies are detected.
+    /* Each source shard gets a record in phase DIVERGED (cannot resume), so a later PSYNC copy, even of an older release, starts with a
+     * full copy. The record holds the shard's replication ID, which is used to recognize the source after a restart and to detect cycles of
+     * copies.
      *
-     * The copy itself has record 0, with the actual phase and the canaries (markers that reveal data loss). It has no replication ID and no
-     * slots, so no release mistakes it for a shard's record. Nothing is resumed from it: each session starts with a full scan.
+     * The copy itself has record 0, with the actual phase and the canaries (markers that reveal data loss). That record has no replication
+     * ID and no slots, so no release mistakes it for a shard's record. Nothing is resumed from it: each session starts with a full scan.
      *
-     * If several processes (members) share the copy, each has the same records under the numbers that it owns: first its own, then those of
-     * the shards that it reads. */
+     * If n processes (members) share the copy, member i uses the numbers i + 1, i + 1 + n, i + 1 + 2n and so on: the first for its copy
+     * record, and the rest for the shards that it reads. */
 
     private static final String NO_REPLICATION_ID = "0".repeat(39) + "k";
 
@@ -39,8 +40,8 @@ final class KeywiseRecords {
     private final Member member;
     private final ShardRecord copyRecord;
 
-    /** By the numbers of the shards. Written before the workers start. */
-    private final Map<Integer, SourceProcess> processes = new TreeMap<>();
+    /** The server process of each shard's primary. Filled before the workers start. */
+    private final Map<Integer, SourceProcess> processByRecordNumber = new TreeMap<>();
 
     KeywiseRecords(CopyContext context, Deployment source) {
         this.context = context;
@@ -58,12 +59,13 @@ final class KeywiseRecords {
         return copyRecordNumberOf(member);
     }
 
-    /** @param index of a primary among those that the session begins with */
+    /** Returns the record number for the primary at this index in the session's initial list of primaries. */
     int shardRecordNumber(int index) {
         return copyRecordNumber() + (index + 1) * member.count();
     }
 
     private ShardRecord newRecord(int shardNumber, ShardRecord.Phase phase, String replicationId) {
+        // The offsets are 0 and the slot list is empty, because nothing is resumed from these records.
         return new ShardRecord(
                 shardNumber, context.newCopyId(), phase, replicationId, 0, 0, 0, 0, ShardRecord.KEYWISE, List.of());
     }
@@ -78,11 +80,12 @@ final class KeywiseRecords {
                     shardRecordNumber(i),
                     ShardRecord.Phase.DIVERGED,
                     Objects.requireNonNullElse(replicationId, NO_REPLICATION_ID)));
-            processes.put(shardRecordNumber(i), primaries.primaries().get(i).process());
+            processByRecordNumber.put(
+                    shardRecordNumber(i), primaries.primaries().get(i).process());
         }
         for (ShardRecord existing : store.readCopyRecord().shards()) {
             int number = existing.shardNumber();
-            if (member.owns(number) && number != copyRecordNumber() && !processes.containsKey(number)) {
+            if (member.owns(number) && number != copyRecordNumber() && !processByRecordNumber.containsKey(number)) {
                 store.deleteShardRecord(number);
             }
         }
@@ -97,6 +100,6 @@ final class KeywiseRecords {
         TargetStore store = new TargetStore(target);
         store.watchCanaries(copyRecord);
         store.write(copyRecord.withPhase(ShardRecord.Phase.LIVE));
-        new SourceLossGuard(context, store, copyRecordNumber()).arm(source, processes);
+        new SourceLossGuard(context, store, copyRecordNumber()).arm(source, processByRecordNumber);
     }
 }

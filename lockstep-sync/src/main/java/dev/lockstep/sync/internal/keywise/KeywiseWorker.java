@@ -20,8 +20,11 @@ import org.jspecify.annotations.Nullable;
  * The main loop of one worker of a key-by-key copy, from connecting until the next failure. Confined to one thread.
  *
  * <p>It copies the <em>dirty keys</em> that change feeds (client tracking or keyspace notifications) report, and runs <em>rounds</em>: full
- * scans of both sides. A round is needed at the start and after a gap in the feeds. Otherwise slow rounds only audit the feeds. Repeated
- * reads of large keys are deferred to protect the source, unless an urgent caller has stopped its writes.
+ * scans of source and target. A round is needed at the start and after a <em>gap</em>, a period in which notifications may have been lost.
+ * Otherwise, slow rounds only <em>audit</em> the feeds, by checking that every change they find was reported.
+ *
+ * <p>Repeated reads of large keys are deferred to protect the source. The exception is an <em>urgent</em> catch-up request, whose caller
+ * has stopped the source's writes and is waiting for the target.
  */
 final class KeywiseWorker implements AutoCloseable {
 
@@ -40,7 +43,7 @@ final class KeywiseWorker implements AutoCloseable {
 
     private static final long AUDIT_STEP_NANOS = SECOND_NANOS / 10;
 
-    private final KeywiseCopier.SharedState setup;
+    private final KeywiseCopier.SharedState shared;
     private final CopyContext context;
     private final SourcePrimaries source;
     private final TargetNodes target;
@@ -66,45 +69,48 @@ final class KeywiseWorker implements AutoCloseable {
     private boolean roundAuditsFeeds;
     private long roundStartNanos;
     private long lastRoundStartNanos;
-    /** The latest dirty-key sequence number when the first complete round after the latest gap or flush ended. */
+    /**
+     * The queue numbers dirty keys in sequence. This was the latest number at the end of the first complete round after the latest gap or
+     * flush.
+     */
     private long sequenceAtRoundEnd;
 
     private long lastStepNanos;
     private long lastPollNanos;
     private boolean distrustsFeeds;
 
-    /** Whether its first round has ended. */
+    /** Whether this worker's first round has ended. */
     private boolean live;
 
     KeywiseWorker(
-            KeywiseCopier.SharedState setup,
+            KeywiseCopier.SharedState shared,
             WorkerGroup group,
             WorkerPartition partition,
             SourcePrimaries source,
             TargetNodes target,
             ChangeDetection detection,
             Set<CompletableFuture<Void>> requests) {
-        this.setup = setup;
-        this.context = setup.context();
+        this.shared = shared;
+        this.context = shared.context();
         this.source = source;
         this.target = target;
         this.group = group;
         this.partition = partition;
         this.dirtyKeys = partition.dirtyKeys();
-        this.progress = setup.progress().forWorker(partition);
+        this.progress = shared.progress().forWorker(partition);
         this.pacer = new BatchPacer(
-                setup.throttle(),
+                shared.throttle(),
                 context.options().keysPerSecond > 0 || context.options().bytesPerSecond > 0,
                 source.maxRtt().max(target.roundTripTime()));
         this.reader = new ValueReader(source);
         SilentlyChangingKeys silentKeys =
-                new SilentlyChangingKeys(partition.fractionOf(setup.heapBytes() / 32), context.newHash());
+                new SilentlyChangingKeys(partition.fractionOf(shared.heapBytes() / 32), context.newHash());
 
-        this.copier = new KeyCopier(reader, new ValueWriter(target, context), setup, partition, silentKeys, pacer);
-        this.dirtyKeyCopier = new DirtyKeyCopier(source, copier, setup, dirtyKeys, databases);
+        this.copier = new KeyCopier(reader, new ValueWriter(target, context), shared, partition, silentKeys, pacer);
+        this.dirtyKeyCopier = new DirtyKeyCopier(source, copier, shared, dirtyKeys, databases);
 
         this.changeTracker =
-                new ChangeTracker(source, detection, setup.source(), partition, silentKeys, rounds, databases);
+                new ChangeTracker(source, detection, shared.source(), partition, silentKeys, rounds, databases);
         this.catchUpRequests = new CatchUpRequests(requests, rounds, dirtyKeys, group::onWorkerCaughtUp);
     }
 
@@ -134,7 +140,7 @@ final class KeywiseWorker implements AutoCloseable {
 
     /** Relies on rounds alone once the feeds have missed a change, for any worker and in any session. */
     private void distrustFeedsIfMissedChange() {
-        if (!distrustsFeeds && setup.feedsMissedChange().get()) {
+        if (!distrustsFeeds && shared.feedsMissedChange().get()) {
             distrustsFeeds = true;
             if (changeTracker.areFeedsTrusted()) {
                 rounds.onGap();
@@ -170,7 +176,8 @@ final class KeywiseWorker implements AutoCloseable {
                 pacer.batchSize(),
                 urgent,
                 rounds.hasCompleted(rounds.firstAfterGapOrFlush()) ? sequenceAtRoundEnd : Long.MAX_VALUE);
-        // With high latency, the rest of the iteration would add many round trips to a downtime that has just begun.
+        // Check again: an urgent request may just have arrived, and with high latency the rest of the iteration would
+        // prolong its downtime by many round trips.
         urgent = catchUpRequests.isUrgent();
         if (!urgent) {
             dirtyKeyCopier.copyDeferred(pacer.batchSize());
@@ -181,18 +188,19 @@ final class KeywiseWorker implements AutoCloseable {
                             ? copier.copy(dueLargeKeys, false, KeyCopier.LargeKeyMode.READ)
                             : dirtyKeyCopier.copyAndCharge(dueLargeKeys, false));
         }
+        // The round gets as much time as this iteration has taken so far.
         long deadlineNanos = context.nowNanos() + (context.nowNanos() - startNanos);
-        boolean stepped = advanceRound(urgent);
-        while (stepped && round != null && context.nowNanos() - deadlineNanos < 0) {
-            stepped = advanceRound(urgent);
+        boolean roundCanContinue = advanceRound(urgent);
+        while (roundCanContinue && round != null && context.nowNanos() - deadlineNanos < 0) {
+            roundCanContinue = advanceRound(urgent);
         }
         publishProgress();
         catchUpRequests.completeFulfilled();
         boolean batchWasFull = dirtyCount >= pacer.batchSize();
-        pacer.adjustBatchSize(batchWasFull || stepped);
-        if (dirtyCount == 0 && !stepped) {
+        pacer.adjustBatchSize(batchWasFull || roundCanContinue);
+        if (dirtyCount == 0 && !roundCanContinue) {
             dirtyKeys.await(catchUpRequests.isEmpty() ? IDLE_WAIT_MILLIS : 1);
-        } else if (!batchWasFull && !stepped && catchUpRequests.isEmpty()) {
+        } else if (!batchWasFull && !roundCanContinue && catchUpRequests.isEmpty()) {
             Thread.sleep(LINGER_MILLIS);
         }
     }
@@ -218,9 +226,10 @@ final class KeywiseWorker implements AutoCloseable {
     }
 
     /**
-     * Takes a step of the round that is due. Returns whether the next one should follow at once.
+     * Starts a round if one is due, and copies the round's next batch of keys.
      *
-     * @param urgent whether a caller waits who has stopped the source's writes
+     * @param urgent whether an urgent catch-up request is waiting
+     * @return whether the next batch should follow at once
      */
     private boolean advanceRound(boolean urgent) throws RetryLaterException, InterruptedException {
         long nowNanos = context.nowNanos();
@@ -239,6 +248,7 @@ final class KeywiseWorker implements AutoCloseable {
         ScanRound current = round;
         boolean auditOnly = isAuditOnly();
         long auditNanosPerKey = AUDIT_NANOS_PER_KEY * group.size();
+        // An audit-only round pauses during an urgent request, and is otherwise limited to AUDIT_NANOS_PER_KEY.
         if (current == null
                 || (auditOnly && (urgent || nowNanos - lastStepNanos < Math.max(AUDIT_STEP_NANOS, auditNanosPerKey)))) {
             return false;
@@ -253,7 +263,7 @@ final class KeywiseWorker implements AutoCloseable {
                 copier.copy(keys, false, live && !urgent ? KeyCopier.LargeKeyMode.DEFER : KeyCopier.LargeKeyMode.READ);
         if (roundAuditsFeeds || changeTracker.areFeedsTrusted()) {
             current.defer(outcome.deferred());
-        } else { // all other keys lag by a round, so it must not wait for these
+        } else { // without trusted feeds all keys lag by a round, so it must not wait for large keys
             outcome.deferred().forEach((key, bytes) -> dirtyKeys.deferSuspected(key, bytes, lastRoundStartNanos));
         }
         handleRoundOutcome(outcome);
@@ -277,7 +287,7 @@ final class KeywiseWorker implements AutoCloseable {
 
     private void beginRound() throws RetryLaterException, InterruptedException {
         if (!source.unneeded().isEmpty()) {
-            changeTracker.awaitNotifications(); // their last reports still count
+            changeTracker.awaitNotifications(); // from the primaries that are about to be disconnected
             pollSource();
             source.unneeded().forEach(source::disconnect);
             changeTracker.repairFeeds();
@@ -290,7 +300,10 @@ final class KeywiseWorker implements AutoCloseable {
         round = new ScanRound(source, reader, target, partition.selection(), pacer, databases);
     }
 
-    /** Checks that the feeds have reported the changes that a round has just found. No dirty key may have been taken since. */
+    /**
+     * Checks that the feeds have reported the changes that a round has just found, and stops trusting the feeds if not. A reported key is
+     * recognized by being in the dirty-key queue, so no key may have been taken from the queue since the round's read.
+     */
     private void auditFeeds(List<DatabaseKey> changed) throws RetryLaterException, InterruptedException {
         if (!roundAuditsFeeds || changed.stream().allMatch(dirtyKeys::contains)) {
             return;
@@ -304,8 +317,8 @@ final class KeywiseWorker implements AutoCloseable {
         if (roundAuditsFeeds && unreported.isPresent()) {
             roundAuditsFeeds = false;
             if (changeTracker.areFeedsTrusted()) {
-                if (!setup.feedsMissedChange().getAndSet(true)) {
-                    setup.progress().warnUnreportedChange(unreported.get());
+                if (!shared.feedsMissedChange().getAndSet(true)) {
+                    shared.progress().warnUnreportedChange(unreported.get());
                 }
                 rounds.onGap();
             }
@@ -329,10 +342,10 @@ final class KeywiseWorker implements AutoCloseable {
     }
 
     private void publishProgress() {
-        ShardRecord.Phase behind = group.hasBeenLive() ? ShardRecord.Phase.CATCH_UP : ShardRecord.Phase.COPY;
+        ShardRecord.Phase phaseIfBehind = group.hasBeenLive() ? ShardRecord.Phase.CATCH_UP : ShardRecord.Phase.COPY;
         changeTracker.publishTo(progress);
         progress.setPhase(
-                rounds.isCaughtUp() ? ShardRecord.Phase.LIVE : behind,
+                rounds.isCaughtUp() ? ShardRecord.Phase.LIVE : phaseIfBehind,
                 changeTracker.areFeedsTrusted() ? null : lastRoundStartNanos);
         if (rounds.isCaughtUp()) {
             dirtyKeys.onCaughtUp();

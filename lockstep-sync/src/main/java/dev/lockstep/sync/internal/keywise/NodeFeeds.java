@@ -23,18 +23,19 @@ import org.slf4j.LoggerFactory;
  */
 final class NodeFeeds implements AutoCloseable {
 
-    /* A fence is a round trip on a feed: once it completes, all earlier notifications have arrived. A gap is a time in which changes may
-     * have gone unreported.
+    /* A fence is a round trip on a feed: once it completes, all earlier notifications of that feed have arrived. A gap is a period in which
+     * changes may have gone unreported.
      *
-     * Each feed in the list reports every change since the last gap that no other feed has reported. A new feed qualifies once an older one
-     * has passed a fence that began after the new one started. Without an older feed there is a gap. */
+     * A new feed reports only the changes after it was opened. So after opening a replacement, repair() runs a fence on the surviving feed,
+     * which delivers all earlier changes. From then on, either feed alone is enough. If no feed survived, or that fence fails, there is a
+     * gap. */
 
     private static final Logger LOG = LoggerFactory.getLogger(NodeFeeds.class);
     private static final int FEED_COUNT = 2;
     private static final int PING_TIMEOUT_SECONDS = 3;
     private static final long FENCE_TIMEOUT_SECONDS = 3;
 
-    /** Begins a feed at the primary. */
+    /** Opens a feed to the primary. */
     interface Opener {
         ChangeFeed open(ChangeFeed.Listener listener) throws RetryLaterException, InterruptedException;
     }
@@ -97,12 +98,15 @@ final class NodeFeeds implements AutoCloseable {
         try {
             return new Feed(opener.open(new QueueingListener(broken)), broken);
         } catch (OperatorNeededException e) {
-            throw new RetryLaterException(
-                    String.valueOf(e.getMessage())); // the next session asks the source again which feeds it allows
+            // on reconnecting, the copy probes again which feeds the source allows
+            throw new RetryLaterException(String.valueOf(e.getMessage()));
         }
     }
 
-    /** Pings the feeds, and gives up one that stays silent. Call it each second in which the primary answers another connection. */
+    /**
+     * Pings the feeds, and marks an unresponsive feed as broken. Call it once a second, as long as the primary replies on another
+     * connection.
+     */
     void ping() {
         for (Feed feed : feeds) {
             if (feed.fence.isCompletedExceptionally()
@@ -165,9 +169,10 @@ final class NodeFeeds implements AutoCloseable {
         public void onKeyChanged(int database, byte[] key) {
             reportedKeys = true;
             flushes.onKeyWritten(key);
+            // Queue the key only if the copy selects its database, its slot and its name.
             if ((database == DirtyKeyQueue.ANY_DATABASE || selection.hasDatabase(database))
                     && (selection.assignedSlots() == null || selection.hasSourceSlot(KeySlot.of(key)))
-                    && selection.filter().matchesRealName(key)) {
+                    && selection.filter().matchesFinalName(key)) {
                 dirtyKeys.add(DatabaseKey.of(database, key));
             }
         }

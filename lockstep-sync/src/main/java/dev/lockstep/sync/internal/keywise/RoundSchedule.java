@@ -6,6 +6,8 @@ package dev.lockstep.sync.internal.keywise;
  */
 final class RoundSchedule {
 
+    // Round numbers. A round has "ended" when its scan is over, and "completed" only if it also cannot have missed a
+    // key.
     private long lastStarted;
     private long lastEnded;
     private long lastCompleted;
@@ -19,13 +21,13 @@ final class RoundSchedule {
         lastRequested = lastStarted + 1;
     }
 
-    /** Any change until now may have gone unreported. */
+    /** Requests a round because any change until now may have gone unreported. */
     void onGap() {
         onFlush();
         firstAfterGap = lastRequested;
     }
 
-    /** Keys may have vanished without a report. That needs a round too, but no write was missed. */
+    /** Requests a round because keys may have vanished without a notification. Unlike after a gap, no write was missed. */
     void onFlush() {
         request();
         firstAfterGapOrFlush = lastRequested;

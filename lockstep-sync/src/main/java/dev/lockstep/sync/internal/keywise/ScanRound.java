@@ -73,7 +73,7 @@ final class ScanRound {
                         keys.forEach(key -> into.addAll(selection.toSourceKeys(DatabaseKey.of(database, key)))));
     }
 
-    /** The next keys to copy; at most so many, and possibly none. */
+    /** Returns up to {@code maxKeys} keys to copy next. The list may be empty although the round is not done. */
     List<DatabaseKey> nextKeys(int maxKeys) throws RetryLaterException, InterruptedException {
         if (deferredSizes.size() >= MAX_DEFERRED_KEYS) {
             return List.of();
@@ -90,7 +90,7 @@ final class ScanRound {
         if (sourceKeys.isEmpty() && !sourceScan.isDone()) {
             sourceKeys.addAll(sourceScan.nextPage(maxKeys));
             sourceScan.prefetch(maxKeys);
-            // Pages without a chosen key load the source too.
+            // A page without a selected key loads the source too, so it counts as one key for throttling.
             pacer.acquireKeys(sourceKeys.isEmpty() ? 1 : 0);
         }
         return take(sourceKeys, maxKeys);
@@ -109,11 +109,15 @@ final class ScanRound {
         deferredSizes.putAll(sizes);
     }
 
-    /** @param admits whether a key of this size may be read */
-    List<DatabaseKey> takeDeferred(BiPredicate<DatabaseKey, Long> admits) {
+    /**
+     * Removes and returns the deferred keys that may be read now.
+     *
+     * @param mayRead tests a key and its size in bytes
+     */
+    List<DatabaseKey> takeDeferred(BiPredicate<DatabaseKey, Long> mayRead) {
         List<DatabaseKey> batch = new ArrayList<>();
         deferredSizes.forEach((key, bytes) -> {
-            if (admits.test(key, bytes)) {
+            if (mayRead.test(key, bytes)) {
                 batch.add(key);
             }
         });

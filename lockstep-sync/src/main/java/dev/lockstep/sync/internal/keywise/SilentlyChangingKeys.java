@@ -26,7 +26,7 @@ final class SilentlyChangingKeys {
     private static final int RDB_TYPE_STRING = 0;
     private static final Set<Integer> RDB_STREAM_TYPES = Set.of(15, 19, 21);
 
-    /** The streams of Redis 8.6. Each later type may be a form of streams too, and reading a key in vain does no harm. */
+    /** The RDB type of streams in Redis 8.6. All higher types are treated as streams too: they may be, and a needless read does no harm. */
     private static final int FIRST_RECENT_RDB_TYPE = 26;
 
     private static final byte[] HYLL = ascii("HYLL");
@@ -34,12 +34,15 @@ final class SilentlyChangingKeys {
     /** The HYLL magic appears within this many bytes of a payload, even a compressed one. */
     private static final int MAGIC_SEARCH_BYTES = 20;
 
-    /** A summary of this length is worth asking for even if the key is shorter, since the target is then spared a write. */
+    /** A summary up to this size is worth fetching even if the value is smaller, since it saves a write to the target. */
     private static final int SHORT_SUMMARY_BYTES = 4 << 10;
 
     /**
-     * @param summary from the transaction that read the key last. One from before or after could miss a change that was undone.
-     * @param isCheap whether the summary tells of each change, for less than a read costs
+     * The state of a key at its last read.
+     *
+     * @param kind whether the key is a stream or a HyperLogLog
+     * @param summary fetched in the same transaction as the value; a separate fetch could miss a change that was later undone
+     * @param isCheap whether the summary reveals every change, and costs less than reading the value
      */
     private record TrackedKey(Unreported kind, KeySummary summary, boolean isCheap) {}
 
@@ -100,7 +103,7 @@ final class SilentlyChangingKeys {
         return tracked == null ? 0 : tracked.summary().bytes();
     }
 
-    /** Whether the key is as it was last read, but for changes that a feed reports. */
+    /** Whether the key's summary is the same as at the last read. This need not detect changes for which the source sends notifications. */
     boolean isUnchanged(DatabaseKey key, Reply summaryReply) {
         TrackedKey tracked = keys.get(key);
         Long digest = KeySummary.of(summaryReply, hash).digest();
@@ -109,7 +112,7 @@ final class SilentlyChangingKeys {
                 && digest.equals(tracked.summary().digest());
     }
 
-    /** Whether it remembers all such keys. */
+    /** Whether all streams and HyperLogLogs have fitted into the memory limit. */
     boolean isComplete() {
         return overflowedKinds.isEmpty();
     }

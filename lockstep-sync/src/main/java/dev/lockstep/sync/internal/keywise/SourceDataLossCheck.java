@@ -23,7 +23,11 @@ import java.util.stream.IntStream;
 
 /**
  * Keeps a key-by-key copy from emptying its target because the source is empty, or has restarted without its data. Each time the copy
- * connects, it checks every primary that is not the same server process as when the copy was last live. Confined to one thread.
+ * connects, it checks every primary that is not the same server process as when the copy was last live (caught up and following the
+ * source). Confined to one thread.
+ *
+ * <p>This class counts the target's keys that the source lacks. {@link SourceLossGuard} decides whether they amount to a loss, and records
+ * the loss in the target, under the number of a shard's state record.
  */
 final class SourceDataLossCheck {
 
@@ -62,20 +66,22 @@ final class SourceDataLossCheck {
      */
     boolean check() throws RetryLaterException, InterruptedException {
         Set<SourceProcess> lastLivePrimaries = primariesWhenLive();
-        boolean guarded = !lastLivePrimaries.isEmpty() || guard.hasRecordedLoss();
-        if (guarded && guard.clearLossIfAccepted()) {
+        boolean wasLiveOrHasLoss = !lastLivePrimaries.isEmpty() || guard.hasRecordedLoss();
+        if (wasLiveOrHasLoss && guard.clearLossIfAccepted()) {
             return true;
         }
-        // A loss that was found stays, even when the process no longer shows a trace of it.
+        // Check each primary that is a new server process, and the primary of a recorded loss, even if it no longer
+        // shows any sign of the loss. If the recorded address is no longer a primary, check all of them.
         String lossAddress = guard.primaryOfRecordedLoss();
-        Predicate<Primary> hasLost = primary -> primary.address().toString().equals(lossAddress);
+        Predicate<Primary> isLossPrimary =
+                primary -> primary.address().toString().equals(lossAddress);
         boolean lossAtUnknownPrimary =
-                lossAddress != null && source.primaries().stream().noneMatch(hasLost);
+                lossAddress != null && source.primaries().stream().noneMatch(isLossPrimary);
         for (Primary primary : source.primaries()) {
             if (lossAtUnknownPrimary
-                    || hasLost.test(primary)
+                    || isLossPrimary.test(primary)
                     || lastLivePrimaries.stream().noneMatch(primary.process()::isContinuationOf)) {
-                if (guarded) {
+                if (wasLiveOrHasLoss) {
                     // If several processes share the copy, each can clear only a loss recorded under its own number.
                     int recordNumber = context.options().member.isOnly()
                             ? records.shardRecordNumber(source.primaries().indexOf(primary))
@@ -118,6 +124,7 @@ final class SourceDataLossCheck {
                 for (boolean more = true; more; page.clear()) {
                     more = targetScan.scanNextPage();
                     setup.throttle().keys().acquire(page.size());
+                    // Temporary keys of a load or copy do not count.
                     page.removeIf(key -> Staging.kindOf(key.bytes()) != null);
                     total += page.size();
                     missing += reader.countMissing(page);

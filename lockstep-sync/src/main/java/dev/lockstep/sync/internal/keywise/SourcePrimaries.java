@@ -67,11 +67,16 @@ final class SourcePrimaries implements AutoCloseable {
     private final ServerAccess source;
     private final BitSet slots;
     private final List<Primary> primaries = new CopyOnWriteArrayList<>();
+    /** Each primary's latest CLUSTER NODES reply, parsed. */
     private final Map<Primary, SlotView> views = new HashMap<>();
+
     private final @Nullable Primary[] ownerBySlot = new Primary[KeySlot.COUNT];
 
     private long ownerChanges;
-    /** Such a service may replace its server, and keep the connections open. */
+    /**
+     * Whether the source is a service that hides its replication ID. It may replace its server while connections stay open, so each
+     * pipeline checks the run ID.
+     */
     private boolean hidesReplicationId;
 
     SourcePrimaries(ServerAccess source, BitSet slots) {
@@ -100,7 +105,11 @@ final class SourcePrimaries implements AutoCloseable {
         refreshSlots();
     }
 
-    /** @param nodeIds it keeps the connection only if the node has one of them; null to keep it in any case */
+    /**
+     * Connects to a node and adds it to the primaries. Returns whether it was added.
+     *
+     * @param nodeIds the acceptable cluster node IDs; null to accept any node
+     */
     private boolean connect(Shard shard, Node node, @Nullable Set<String> nodeIds)
             throws RetryLaterException, InterruptedException {
         ServerConnection connection = source.connect(
@@ -131,7 +140,10 @@ final class SourcePrimaries implements AutoCloseable {
         }
     }
 
-    /** Connects to a further primary that has one of these ids; false if there is none. The topology knows no ids, but names a shard after one. */
+    /**
+     * Connects to another primary that has one of these cluster node IDs, and returns whether it found one. The topology has no node IDs,
+     * but a shard's name is a prefix of one, so shards with a matching name are tried first.
+     */
     private boolean connectToOneOf(Set<String> nodeIds) throws RetryLaterException, InterruptedException {
         List<Map.Entry<Shard, Node>> candidates =
                 new ArrayList<>(currentPrimaries().entrySet());
@@ -163,7 +175,10 @@ final class SourcePrimaries implements AutoCloseable {
         return primaries;
     }
 
-    /** The primaries that had none of the slots at the last {@link #refreshSlots}, and were getting none. One stays, to tell who gets them. */
+    /**
+     * Returns the primaries that neither owned nor imported any of the slots at the last {@link #refreshSlots}. Never returns all
+     * primaries, because one is needed to learn the slots' new owners.
+     */
     List<Primary> unneeded() {
         if (coversAllSlots()) {
             return List.of();
@@ -230,6 +245,7 @@ final class SourcePrimaries implements AutoCloseable {
         int[] positions = new int[requests.size()];
         for (int i = 0; i < positions.length; i++) {
             Request request = requests.get(i);
+            // Consecutive requests for the same primary skip the map lookup.
             pipelineByRequest[i] = i > 0
                             && pipelineByRequest[i - 1].primary.connection()
                                     == request.primary().connection()
@@ -279,7 +295,10 @@ final class SourcePrimaries implements AutoCloseable {
         return databases;
     }
 
-    /** Asks each primary which slots it has, because the topology lags while slots move. Connects to those that get some. */
+    /**
+     * Reads slot ownership from each primary, because the cached topology lags while slots move. Connects to any new owner or importer of
+     * the slots.
+     */
     void refreshSlots() throws RetryLaterException, InterruptedException {
         if (!source.isSharded()) {
             Arrays.fill(ownerBySlot, primaries.get(0));
@@ -295,7 +314,8 @@ final class SourcePrimaries implements AutoCloseable {
         Arrays.fill(ownerBySlot, null);
         for (Map.Entry<Primary, SlotView> entry : views.entrySet()) {
             SlotView view = entry.getValue();
-            // At the end of a move both claim the slot for a moment.
+            // At the end of a migration both nodes briefly claim the slot. The node that is not migrating it away
+            // wins.
             view.owned().stream()
                     .filter(slot ->
                             ownerBySlot[slot] == null || !view.migrating().containsKey(slot))
@@ -413,7 +433,10 @@ final class SourcePrimaries implements AutoCloseable {
             sent = primary.connection().sendAll(commands);
         }
 
-        /** A primary that has become a replica may be emptied by its new primary, so its answers do not count. */
+        /**
+         * Waits for the replies, and checks the trailing INFO: a primary that has become a replica may have been emptied by its new
+         * primary, so its replies are rejected.
+         */
         void await() throws RetryLaterException, InterruptedException {
             replies = primary.connection().awaitAll(Objects.requireNonNull(sent));
             for (int position : selectPositions) {
@@ -429,7 +452,7 @@ final class SourcePrimaries implements AutoCloseable {
             if (hidesReplicationId && !primary.process().runId().equals(info.field("run_id"))) {
                 throw reportFailure(primary, "another server answers at " + primary.address() + " of the source");
             }
-            // No feed reports the keys that the server loaded while it was a replica.
+            // Keys that the server loaded while it was a replica cause no change notifications.
             if (SourceProcess.of(info, info).wasPromotedSince(primary.process())) {
                 throw reportFailure(primary, primary.address() + " of the source has been a replica meanwhile");
             }

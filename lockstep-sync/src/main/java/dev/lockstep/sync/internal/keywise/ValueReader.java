@@ -59,9 +59,11 @@ final class ValueReader {
             Reply summary) {}
 
     /**
+     * One attempt to read a key.
+     *
      * @param asking whether to send ASKING, because the primary is importing the key's slot
      * @param withoutMulti whether to avoid a transaction, which a server refuses when it is out of memory
-     * @param summary an extra command at the end of the transaction
+     * @param summary the summary command, sent last in the transaction; null for none
      */
     private record Attempt(
             DatabaseKey key,
@@ -107,7 +109,7 @@ final class ValueReader {
                 && !failure.is(ErrorCode.OOM);
     }
 
-    /** Those of these keys that their owners lack, or give no answer about. Only {@link #readAsync} is certain. */
+    /** Returns the keys for which EXISTS replies with 0 or an error. Only {@link #readAsync} can confirm that a key is missing. */
     List<DatabaseKey> findPossiblyMissing(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
         List<Reply> replies = executeAtOwners(keys, key -> RespCommand.of(ascii("EXISTS"), key.bytes()));
         return IntStream.range(0, keys.size())
@@ -171,7 +173,10 @@ final class ValueReader {
         return () -> collectValues(attempts, sent.await(), timer, unread);
     }
 
-    /** Call it if keys stayed unread. No read may be pending: its ASK could be followed to the importer of a later move. */
+    /**
+     * Refreshes slot ownership; call it if keys stayed unread. No read may be in flight, because its ASK redirect could then be followed to
+     * the importing node of a later migration.
+     */
     void followSlotMoves() throws RetryLaterException, InterruptedException {
         source.refreshSlots();
     }
@@ -181,7 +186,7 @@ final class ValueReader {
         return timer == null ? source.send(requests) : timer.send(source, requests);
     }
 
-    /** The values in these replies, and those of the further attempts that they call for. */
+    /** Parses the replies into values, and retries the reads that failed in a recoverable way. */
     private List<Value> collectValues(
             List<Attempt> attempts, List<List<Reply>> replies, @Nullable ReadTimer timer, List<DatabaseKey> unread)
             throws RetryLaterException, InterruptedException {
@@ -208,7 +213,10 @@ final class ValueReader {
         return values;
     }
 
-    /** Takes the last answer out of the reply to EXEC. It is an error if the key has gone or has another type, which harms no read. */
+    /**
+     * Removes the summary command's reply from the end of the EXEC reply, and returns it. It is an error if the key is gone or has another
+     * type, which must not fail the read.
+     */
     private static Reply takeSummary(List<Reply> replies) {
         List<Reply> reads = replies.get(replies.size() - 1).elements();
         if (reads.isEmpty()) {
@@ -218,10 +226,14 @@ final class ValueReader {
         return reads.get(reads.size() - 1);
     }
 
-    /** The next attempt; null if the key has to wait. */
+    /**
+     * Returns the retry for a failed read: without the summary command if that was refused, at the importing node after ASK, or without
+     * MULTI after OOM. Returns null if the key cannot be read now because its slot is moving.
+     */
     private @Nullable Attempt nextAttempt(Attempt attempt, List<Reply> replies, Reply.Failure failure)
             throws RetryLaterException {
         RespCommand summary = attempt.summary();
+        // The last two replies are those of the summary command and EXEC.
         if (summary != null && isRefusal(failure) && firstFailure(replies.subList(0, replies.size() - 2)) == null) {
             if (refusedOptionalCommands.add(summary.name())) {
                 LOG.warn(
@@ -260,6 +272,7 @@ final class ValueReader {
         reads.add(RespCommand.of(ascii("DUMP"), name));
         List<RespCommand> commands = new ArrayList<>();
         if (attempt.withoutMulti()) {
+            // Without a transaction, the expiry is read before and after DUMP to detect a concurrent change.
             reads.addAll(expiry);
             for (RespCommand read : reads) {
                 commands.addAll(attempt.asking() ? List.of(ASKING, read) : List.of(read));
@@ -303,6 +316,7 @@ final class ValueReader {
         byte[] payload = reads.get(dumpIndex).bytes();
         if (attempt.withoutMulti()) {
             long expireAtAfterMillis = parseExpireAtMillis(expiries, reads.subList(dumpIndex + 1, reads.size()));
+            // A time below -1 means that the key did not exist yet when its expiry was first read.
             if (Math.abs(expireAtAfterMillis - expireAtMillis)
                             > (isRelative && expireAtMillis >= 0 ? TOLERANCE_WITHOUT_MULTI_MILLIS : 0)
                     || (payload != null && expireAtMillis < -1)) {

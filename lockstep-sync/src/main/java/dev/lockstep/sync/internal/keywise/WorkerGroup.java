@@ -21,10 +21,11 @@ import org.jspecify.annotations.Nullable;
  * own slots. The first failure of any worker ends the session for all. Thread-safe.
  */
 final class WorkerGroup {
-    /* The first worker runs on the copy's thread. That thread has made all connections, and then checked the source and written the
-     * records. So no worker can reach a server that has lost its data since, unless its slots move there. */
+    /* The first worker runs on the copy's own thread, and every other worker on a new thread. The copy's thread opens the connections of
+     * all workers before it checks the source for data loss. So a worker cannot reach a server that lost its data after that check, unless
+     * the worker's slots move to such a server. */
 
-    private final KeywiseCopier.SharedState setup;
+    private final KeywiseCopier.SharedState shared;
     private final KeywiseRecords records;
     private final FunctionLibraryCopier functions;
     private final AtomicInteger workersInFirstRound;
@@ -38,25 +39,25 @@ final class WorkerGroup {
     private volatile boolean live;
 
     /** @param target the connections of the copy's thread */
-    WorkerGroup(KeywiseCopier.SharedState setup, TargetNodes target) {
-        this.setup = setup;
+    WorkerGroup(KeywiseCopier.SharedState shared, TargetNodes target) {
+        this.shared = shared;
         this.target = target;
-        this.records = new KeywiseRecords(setup.context(), setup.source().deployment());
-        this.functions = new FunctionLibraryCopier(setup.partitions(), setup.context());
+        this.records = new KeywiseRecords(shared.context(), shared.source().deployment());
+        this.functions = new FunctionLibraryCopier(shared.partitions(), shared.context());
         this.workersInFirstRound = new AtomicInteger(size());
         this.store = new TargetStore(target);
         this.evictions = new EvictionDetector(target, new CopyMetadata(store, records.copyRecordNumber()));
     }
 
     int size() {
-        return setup.partitions().size();
+        return shared.partitions().size();
     }
 
     /** Checks that the source has not lost its data, and writes the copy's records. Must precede the session's first write. */
     void prepare(SourcePrimaries source) throws RetryLaterException, InterruptedException {
-        CopyContext context = setup.context();
+        CopyContext context = shared.context();
         evictions.requireEvictionStopped();
-        wasLiveBefore = new SourceDataLossCheck(source, target, store, records, setup).check();
+        wasLiveBefore = new SourceDataLossCheck(source, target, store, records, shared).check();
         evictions.recordBaseline();
         records.writeInitial(source, target, store);
         new ValueWriter(target, context).removeLeftovers(context.selection()::hasSourceSlot);
@@ -88,6 +89,10 @@ final class WorkerGroup {
         }
     }
 
+    /**
+     * Rethrows the failure of another worker, and checks that the target has neither evicted keys nor lost its canaries (markers that
+     * reveal data loss).
+     */
     private void checkHealth(long nowNanos) throws RetryLaterException {
         Throwable cause = failure.get();
         if (cause instanceof RetryLaterException e) {
@@ -132,7 +137,7 @@ final class WorkerGroup {
         }
     }
 
-    /** Whether this session has come as far as following the source. */
+    /** Whether every worker has finished its first full scan in this session. */
     boolean isLive() {
         return live;
     }
@@ -142,14 +147,17 @@ final class WorkerGroup {
         return live || wasLiveBefore;
     }
 
-    /** Counts a worker that has caught up for a request. All must do so in one session, since the target may lose data between two. */
+    /**
+     * Counts a worker that has caught up, and completes the request once all have. The count starts anew in each session, since the target
+     * may lose data between sessions.
+     */
     void onWorkerCaughtUp(CompletableFuture<Void> request) {
-        boolean byAll;
+        boolean allCaughtUp;
         synchronized (caughtUpWorkersByRequest) {
             caughtUpWorkersByRequest.keySet().removeIf(CompletableFuture::isDone);
-            byAll = caughtUpWorkersByRequest.merge(request, 1, Integer::sum) == size();
+            allCaughtUp = caughtUpWorkersByRequest.merge(request, 1, Integer::sum) == size();
         }
-        if (byAll) {
+        if (allCaughtUp) {
             request.complete(null);
         }
     }

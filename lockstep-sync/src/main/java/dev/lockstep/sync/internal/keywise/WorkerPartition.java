@@ -41,8 +41,8 @@ record WorkerPartition(KeySelection selection, double fraction, DirtyKeyQueue di
     }
 
     /**
-     * Splits slots into at least one part, and at most so many. A shard stays whole, so it is read by one worker. Neighbours stay
-     * together, so a worker scans few nodes of the target. The first part gets the slots that no shard has.
+     * Splits the slots into between 1 and {@code maxWorkers} parts. A shard is never split, so only one worker reads it. Shards with
+     * adjacent slots stay together, so a worker scans few nodes of the target. The first part also gets the slots that no shard owns.
      */
     static List<BitSet> split(BitSet slots, List<BitSet> slotsByShard, int maxWorkers) {
         List<BitSet> relevantShards = slotsByShard.stream()

@@ -23,7 +23,7 @@ final class WrittenValueDigests {
     /** What was last written for a key. */
     enum LastWritten {
         NOTHING,
-        /** Or unknown, because the table has been full. */
+        /** A small value, or an unknown one because the table has been full. */
         SMALL,
         LARGE
     }
@@ -86,7 +86,7 @@ final class WrittenValueDigests {
         return change;
     }
 
-    /** Lets the next value of this key count as changed, if it expires. */
+    /** Resets the stored expiry time, so that the next {@link #put} with an expiry time reports a change. */
     void forgetExpiry(DatabaseKey key) {
         table[find(hashOf(key, null)) + 2] = 0;
     }
@@ -119,6 +119,7 @@ final class WrittenValueDigests {
         return wasPersistent;
     }
 
+    /** Makes room for one more entry, doubling the table beyond a load of 75%. Returns false if the table may not grow. */
     private boolean ensureCapacity() {
         if (4L * LONGS_PER_ENTRY * (size + 1) <= 3L * table.length) {
             return true;

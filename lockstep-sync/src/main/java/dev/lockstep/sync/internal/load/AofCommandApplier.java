@@ -39,7 +39,9 @@ final class AofCommandApplier implements AutoCloseable {
     private final FilePlanner planner;
     private final CrossSlotApplier crossSlotApplier;
     private final @Nullable DryRunSink dryRunSink;
+    /** Whether a missing key is tolerated, because the target may have evicted it. */
     private final boolean ignoresMissingKeys;
+
     private final Lock tempKeyLock;
     private final MemoryGuard memoryGuard;
     private final Map<TargetNode, SnapshotWriter> writers = new HashMap<>();
@@ -88,6 +90,10 @@ final class AofCommandApplier implements AutoCloseable {
         }
     }
 
+    /**
+     * Emulates a command whose keys are in several slots of the target. A computation such as ZUNIONSTORE uses temporary keys, whose names
+     * parallel loads share, so it runs under a lock.
+     */
     private void applyCrossSlot(ApplyPlan.Step.CrossSlot crossSlot) throws RetryLaterException, InterruptedException {
         if (dryRunSink != null) {
             dryRunSink.onCrossSlotCommand(crossSlot.database(), crossSlot.effect());
@@ -121,17 +127,18 @@ final class AofCommandApplier implements AutoCloseable {
     void forward(ReplicationUnit unit, int slot, int database, RespCommand args)
             throws RetryLaterException, InterruptedException {
         if (dryRunSink == null) {
-            admit(slot, database, args).writeCommand(unit.startOffset(), database, args);
+            awaitMemoryAndGetWriter(slot, database, args).writeCommand(unit.startOffset(), database, args);
         } else {
             dryRunSink.onAofCommand(slot, database, args);
         }
     }
 
-    /** As {@link #forward}. A script that failed after it had written is in the file too, so its failure does not end the load. */
+    /** Sends a script unchanged. The file also has scripts that failed after writing, so a failure only causes a warning. */
     void forwardScript(ReplicationUnit unit, int slot, int database, RespCommand args)
             throws RetryLaterException, InterruptedException {
         if (dryRunSink == null) {
-            admit(slot, database, args).writeScript(unit.startOffset(), database, args, failedScripts::add);
+            awaitMemoryAndGetWriter(slot, database, args)
+                    .writeScript(unit.startOffset(), database, args, failedScripts::add);
             warnOfFailedScripts();
         } else {
             dryRunSink.onAofCommand(slot, database, args);
@@ -145,7 +152,7 @@ final class AofCommandApplier implements AutoCloseable {
     }
 
     /** Returns the slot's writer, once the target has memory for the command. */
-    private SnapshotWriter admit(int slot, int database, RespCommand args)
+    private SnapshotWriter awaitMemoryAndGetWriter(int slot, int database, RespCommand args)
             throws RetryLaterException, InterruptedException {
         SnapshotWriter writer = writer(slot);
         TargetNode primary = primaries.nodeOf(slot);
@@ -175,8 +182,8 @@ final class AofCommandApplier implements AutoCloseable {
     }
 
     /**
-     * Sends the parts of a cross-slot command without checkpoints. Their values come from the target, so their expiry times are provisional
-     * already.
+     * Sends the single-slot parts into which a cross-slot command is split. A load never resumes, so no part is skipped as already applied.
+     * The parts' values come from the target, so their expiry times are provisional already.
      */
     private final class DirectCommitter implements CrossSlotApplier.PartCommitter {
         @Override
@@ -192,7 +199,7 @@ final class AofCommandApplier implements AutoCloseable {
         @Override
         public void commit(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException {
             for (TargetCommand command : commands) {
-                admit(slot, command.database(), command.args())
+                awaitMemoryAndGetWriter(slot, command.database(), command.args())
                         .writeCommand(commandOffset, command.database(), command.args());
             }
         }

@@ -51,7 +51,12 @@ final class CommandResolver {
         return command == null || FRAMING_COMMANDS.contains(command) ? args : renamed;
     }
 
-    /** Returns those of the source's secret command names that the target also uses, by standard name. */
+    /**
+     * Finds the commands that source and target have renamed alike.
+     *
+     * @param secretNames the names that the source has assigned with {@code rename-command}
+     * @return the names that the target also knows, keyed by the command's standard name
+     */
     Map<String, byte[]> findSharedRenames(Set<String> secretNames) throws RetryLaterException, InterruptedException {
         Map<String, byte[]> secretByStandardName = new HashMap<>();
         for (String secret : secretNames) {
@@ -64,7 +69,10 @@ final class CommandResolver {
         return secretByStandardName;
     }
 
-    /** Empty for a command on a search index, and unless the target knows it as a command on keys. */
+    /**
+     * Returns the command's keys according to the target. The list is empty for a search index command, and for a command that the target
+     * does not know or that has no keys.
+     */
     List<byte[]> keysOf(RespCommand args) throws RetryLaterException, InterruptedException {
         if (SearchCommands.clientCommandName(args) != null) {
             return List.of();

@@ -37,7 +37,7 @@ final class FilePass {
      *
      * @param selection the keys to take from this server, and their names in the target
      * @param dryRun receives the writes instead of the target; null to load
-     * @param filter null to replay all selected keys
+     * @param filter restricts the pass to a part of the selected keys; null to replay all of them
      * @param allowsEviction whether the target may evict keys during the load
      * @param tempKeyLock held while a temporary key exists whose name another server's pass may need too
      */
@@ -52,8 +52,8 @@ final class FilePass {
             Lock tempKeyLock) {}
 
     /**
-     * Thrown if a command reads a temporary key in which a copy built a large value. A load normally skips those keys, so the dry run must
-     * be repeated with them.
+     * Thrown if an AOF command reads one of Lockstep's temporary keys. That happens if the files' server was itself the target of a copy,
+     * which builds large values in such keys. A load normally skips these keys, so the dry run must be repeated with them included.
      */
     static final class TempKeysNeededException extends RuntimeException {}
 
@@ -62,7 +62,9 @@ final class FilePass {
     private final ProgressSink progress;
     private final CommandResolver resolver;
     private final FunctionLibraryTracker libraries = new FunctionLibraryTracker();
+    /** The target's names for commands renamed by {@code rename-command}, keyed by standard name. */
     private final Map<String, byte[]> targetCommandNames = new HashMap<>();
+
     private final Map<String, byte[]> scriptsBySha = new HashMap<>();
 
     FilePass(Target target, LoadExpiries expiries, ProgressSink progress) {
@@ -73,9 +75,10 @@ final class FilePass {
     }
 
     /**
-     * Returns the function libraries at the end of the files, which it does not load.
+     * Replays each file's snapshot and commands. Function libraries are only collected, not loaded.
      *
-     * @throws OperatorNeededException names the file and the place
+     * @return the code of the libraries that exist at the end of the files, by name
+     * @throws OperatorNeededException with the file and position of data that cannot be loaded
      */
     Map<String, byte[]> run(VerifiedServerData server) throws RetryLaterException, InterruptedException {
         targetCommandNames.putAll(resolver.findSharedRenames(server.server().secretNames()));
@@ -95,7 +98,7 @@ final class FilePass {
     private void applyCommands(VerifiedFile file) throws RetryLaterException, InterruptedException {
         CopyContext context = target.context();
         FilePlanner planner = new FilePlanner(
-                context.shape(),
+                context.targetCapabilities(),
                 context.targetFormat(),
                 new AllowedLosses(context.allowedLosses(), context.warnings()),
                 target.selection(),
@@ -142,6 +145,8 @@ final class FilePass {
                 && FilePlanner.readsCopyTempKey(command)) {
             throw new TempKeysNeededException();
         }
+        // FUNCTION commands, SWAPDB, scripts and module commands have special handlers. Any other command is applied
+        // under the name by which the target knows it (null for its standard name).
         if (!libraries.tryApply(command)
                 && !trySwapStagedKeys(command, applier)
                 && !forwarder.tryForward(resolvedUnit, index)) {
@@ -153,8 +158,8 @@ final class FilePass {
     }
 
     /**
-     * With {@code --existing keep}, emulates SWAPDB on the load's staged keys only, since the real command would also swap the target's
-     * existing keys. Returns whether it handled the command.
+     * With {@code --existing keep}, a load builds its keys under temporary (staged) names. This emulates SWAPDB on the staged keys only,
+     * since the real command would also swap the target's existing keys. Returns whether it handled the command.
      */
     private boolean trySwapStagedKeys(RespCommand command, AofCommandApplier applier)
             throws RetryLaterException, InterruptedException {
@@ -166,7 +171,7 @@ final class FilePass {
         }
         int first = selection.databaseAtTarget(Math.toIntExact(command.number(1)));
         int second = selection.databaseAtTarget(Math.toIntExact(command.number(2)));
-        if (first == second || Math.max(first, second) >= target.context().databases()) {
+        if (first == second || Math.max(first, second) >= target.context().databaseCount()) {
             return false;
         }
         TargetCheck dryRun = target.dryRun();
@@ -206,7 +211,7 @@ final class FilePass {
                     snapshot,
                     target.primaries(),
                     context.targetFormat(),
-                    context.databases(),
+                    context.databaseCount(),
                     target.selection(),
                     context.allowedLosses(),
                     context.warnings());
@@ -231,9 +236,9 @@ final class FilePass {
         @Override
         public boolean acceptKey(int database, ByteBuffer name) {
             DatabaseKey key = new DatabaseKey(database, name);
-            if (target.selection().databaseAtTarget(database) >= context.databases() && !key.isMetadataKey()) {
+            if (target.selection().databaseAtTarget(database) >= context.databaseCount() && !key.isMetadataKey()) {
                 throw new OperatorNeededException("The " + key + " has no place: the target has only "
-                        + (context.databases() == 1 ? "database 0" : context.databases() + " databases")
+                        + (context.databaseCount() == 1 ? "database 0" : context.databaseCount() + " databases")
                         + ". Choose with --databases and --map-database");
             }
             ReplayFilter filter = target.filter();

@@ -66,7 +66,10 @@ public final class FilePlanner {
                 new CommandAdapter(target, format, losses), selection, wallClockMillis, new ArrivalTimes());
     }
 
-    /** Whether a command reads a temporary key in which a copy into the files' server built a value. */
+    /**
+     * Whether a command reads one of Lockstep's temporary keys. An AOF has such commands if its server was the target of a copy, which
+     * builds values in those keys.
+     */
     public static boolean readsCopyTempKey(RespCommand args) {
         ReplicatedCommand command = ReplicatedCommand.of(args);
         return command != null
@@ -79,7 +82,11 @@ public final class FilePlanner {
         return wroteProvisionalFieldTimes;
     }
 
-    /** @throws OperatorNeededException if the target cannot do what this command of the unit does */
+    /**
+     * Plans one command of a unit (a single command or a transaction), and discards the result.
+     *
+     * @throws OperatorNeededException if the target cannot reproduce the command
+     */
     public void check(ReplicationUnit unit, int index) throws RetryLaterException, InterruptedException {
         for (ApplyPlan.Step step : plan(unit, index, false).steps()) {
             if (step instanceof ApplyPlan.Step.SlotLocal local) {
@@ -118,6 +125,7 @@ public final class FilePlanner {
         if (command != ReplicatedCommand.RESTORE) {
             return rewritten;
         }
+        // A RESTORE payload may contain expiry times of hash fields, which must become provisional too.
         byte[] payload = args.bytes(3);
         byte[] rewrittenPayload = FieldGrace.apply(payload, format, fieldTimes);
         wroteProvisionalFieldTimes |= rewrittenPayload != payload;

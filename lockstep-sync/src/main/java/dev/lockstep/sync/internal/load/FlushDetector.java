@@ -30,12 +30,12 @@ final class FlushDetector {
         this.context = context;
     }
 
-    /** Earlier flushes do not matter. */
+    /** Forgets the baseline, so that earlier flushes are ignored. */
     void reset() {
         baseline.clear();
     }
 
-    /** Flushes count from now on, or from an earlier call since the last {@link #reset}. */
+    /** Records the current flush counts of each primary that has no baseline yet. */
     void recordBaseline(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         if (!primaries.all().stream().allMatch(primary -> baseline.containsKey(primary.address()))) {
             readCounts(primaries).forEach(baseline::putIfAbsent);
@@ -70,6 +70,7 @@ final class FlushDetector {
         }
     }
 
+    /** Whether a FLUSHDB has hit database 0: a cluster is taken to have no other database, and elsewhere the marker key is gone. */
     private boolean hasLostDatabaseZero(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         return primaries.isSharded()
                 || (context.selection().hasDatabase(0)

@@ -45,8 +45,11 @@ final class FunctionLibraryLoader {
     }
 
     /**
-     * @param librariesByServer the libraries of each at the end of its files
-     * @throws OperatorNeededException if the target will refuse them
+     * Decides which libraries to load, and with which FUNCTION RESTORE policy. KEEP adds only the missing libraries. FAIL adds the files'
+     * libraries to the target's, overwriting those with the same name. The other policies replace all libraries of the target.
+     *
+     * @param librariesByServer for each server, the libraries that exist at the end of its files
+     * @throws OperatorNeededException if the target will refuse the libraries
      */
     void check(TargetNodes primaries, List<Map<String, byte[]>> librariesByServer)
             throws RetryLaterException, InterruptedException {
@@ -64,7 +67,8 @@ final class FunctionLibraryLoader {
         }
         Map<String, byte[]> atTarget = librariesOf(primaries);
         if (!context.selection().isAll() && (atTarget == null || !atTarget.isEmpty())) {
-            // Applications may be using such a target, and must not get the code of an earlier time.
+            // Applications may be using the target of a partial load, so its libraries must not be replaced with older
+            // code.
             if (!librariesToLoad.isEmpty()) {
                 warn(
                         "The function libraries of the files are left out, because the target has libraries, and the options select or map keys");
@@ -73,21 +77,25 @@ final class FunctionLibraryLoader {
         }
         Map<String, byte[]> targetLibraries = new LinkedHashMap<>(atTarget == null ? Map.of() : atTarget);
         if (existing == Existing.KEEP) {
-            checkMissing(primaries, targetLibraries);
+            selectMissingLibraries(primaries, targetLibraries);
             return;
         }
         boolean replacesAll = existing != Existing.FAIL;
+        // No dry run is needed if there is nothing to add or remove.
         String error = librariesToLoad.isEmpty() && (!replacesAll || targetLibraries.isEmpty())
                 ? null
-                : probe(primaries, replacesAll ? Map.of() : targetLibraries, librariesToLoad);
+                : findRestoreError(primaries, replacesAll ? Map.of() : targetLibraries, librariesToLoad);
+        // If the shards' libraries conflict with each other, fall back to the first shard's.
         if (error != null
                 && !librariesToLoad.keySet().equals(librariesByServer.get(0).keySet())
-                && probe(primaries, replacesAll ? Map.of() : targetLibraries, librariesByServer.get(0)) == null) {
+                && findRestoreError(primaries, replacesAll ? Map.of() : targetLibraries, librariesByServer.get(0))
+                        == null) {
             warn("The shards had function libraries that do not go together (" + error
                     + "). The target gets those of the first shard");
             librariesToLoad = librariesByServer.get(0);
             error = null;
         }
+        // What remains are the libraries that only the target has.
         targetLibraries.keySet().removeAll(librariesToLoad.keySet());
         if (error != null && librariesToLoad.isEmpty()) {
             warn("The target keeps its function libraries " + targetLibraries.keySet()
@@ -109,13 +117,13 @@ final class FunctionLibraryLoader {
         }
     }
 
-    private void checkMissing(TargetNodes primaries, Map<String, byte[]> atTarget)
+    private void selectMissingLibraries(TargetNodes primaries, Map<String, byte[]> atTarget)
             throws RetryLaterException, InterruptedException {
         Map<String, byte[]> missing = new LinkedHashMap<>();
         for (Map.Entry<String, byte[]> library : librariesToLoad.entrySet()) {
             if (!atTarget.containsKey(library.getKey())) {
                 missing.put(library.getKey(), library.getValue());
-                String error = probe(primaries, atTarget, missing);
+                String error = findRestoreError(primaries, atTarget, missing);
                 if (error != null) {
                     missing.remove(library.getKey());
                     warn("The function library " + library.getKey() + " is left out: " + error);
@@ -146,7 +154,8 @@ final class FunctionLibraryLoader {
     }
 
     /** Why a primary cannot hold these libraries together; null if all can. */
-    private @Nullable String probe(TargetNodes primaries, Map<String, byte[]> kept, Map<String, byte[]> added)
+    private @Nullable String findRestoreError(
+            TargetNodes primaries, Map<String, byte[]> kept, Map<String, byte[]> added)
             throws RetryLaterException, InterruptedException {
         Map<String, byte[]> all = new LinkedHashMap<>(kept);
         all.putAll(added);
@@ -173,7 +182,8 @@ final class FunctionLibraryLoader {
                 node.call(restoreCommand(librariesToLoad.values(), restorePolicy));
                 continue;
             }
-            // An application may have loaded one since the check, and so may an earlier attempt.
+            // Append them one by one, since an application or an earlier attempt may have loaded a library since the
+            // check.
             for (byte[] code : librariesToLoad.values()) {
                 RespCommand restore = restoreCommand(List.of(code), restorePolicy);
                 node.callInDatabase(0, List.of(restore), error -> error.text().contains("already exists"));

@@ -27,7 +27,9 @@ final class KeptKeyReporter implements TargetKeyScan.PageHandler {
 
     private static final int NAMES_PER_TYPE = 5;
 
-    /** Those that most often hold a queue come first. A module's type precedes them all. */
+    /**
+     * The order of the report: the types most often used as queues come first. Unlisted types, such as a module's, precede all of these.
+     */
     private static final List<String> TYPE_ORDER =
             List.of("list", "stream", "zset", "set", "hash", "counter", "string");
 
@@ -73,7 +75,11 @@ final class KeptKeyReporter implements TargetKeyScan.PageHandler {
         return name == null || name.equals("none") ? "unknown" : "int".equals(encoding.string()) ? "counter" : name;
     }
 
-    /** Empty if no key was kept. */
+    /**
+     * Returns the report, or empty if no key was kept.
+     *
+     * @param loaded false after a dry run
+     */
     Optional<String> summary(boolean loaded) {
         long total = byType.values().stream().mapToLong(group -> group.count).sum();
         if (total == 0) {

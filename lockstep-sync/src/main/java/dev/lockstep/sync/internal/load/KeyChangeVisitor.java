@@ -18,7 +18,7 @@ import java.util.function.IntFunction;
 /** Visits, in order, the keys that a server's RDB and AOF files write and delete. It sees no values. */
 interface KeyChangeVisitor {
 
-    /** Called for each write. If the write removes the key's last element, only a server would know that the key is gone. */
+    /** Called for each write, even one that deletes the key by removing its last element, which cannot be seen without the value. */
     void onWrite(DatabaseKey key);
 
     /** @param expireAtMillis milliseconds since 1970; negative if the key does not expire */

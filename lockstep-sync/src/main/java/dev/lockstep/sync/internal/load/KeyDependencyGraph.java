@@ -15,7 +15,8 @@ import java.util.function.ToIntFunction;
  * inputs too, and in the same pass. So connected keys get the same <em>rank</em>, the number that selects a key's pass. Not thread-safe.
  */
 final class KeyDependencyGraph {
-    /* Keys and links beyond the capacity are always replayed, with rank 0. A bit set remembers such keys. */
+    /* The graph has a memory limit. Once it is reached, both keys of each further dependency get rank 0, so they are always replayed. Keys
+     * that get no node are remembered by hash in the bit set "overflowed". */
 
     /** The rank of a key that is not replayed. */
     static final int SKIPPED = Integer.MAX_VALUE;
@@ -24,7 +25,10 @@ final class KeyDependencyGraph {
     private static final int BYTES_PER_KEY = 200;
     private static final int BYTES_PER_LINK = 48;
 
-    /** A node of the graph of inputs, and of a union-find structure over those that are replayed. */
+    /**
+     * A key. {@code inputs} are the keys that it is derived from. {@code parent} forms a union-find structure of the keys that must be
+     * replayed together, whose root holds their rank.
+     */
     private static final class Node {
         Set<Node> inputs = Set.of();
         Node parent = this;
@@ -72,6 +76,7 @@ final class KeyDependencyGraph {
         }
     }
 
+    /** Whether the memory limit has not been reached, so that the graph has every dependency. */
     boolean isComplete() {
         return remainingBytes > 0;
     }
@@ -114,7 +119,7 @@ final class KeyDependencyGraph {
         }
     }
 
-    /** Empty for a key without links. */
+    /** Returns the key's rank, or empty if the key is not part of any dependency. */
     OptionalInt rankOf(DatabaseKey key) {
         if (nodes.isEmpty() && isComplete()) {
             return OptionalInt.empty();

@@ -63,6 +63,7 @@ final class KeyOwners {
                 hasDuplicates |= !allKeys.addAll(database);
             }
             if (hasDuplicates) {
+                // The sets hold only hashes, so the files are read again to name the duplicate key.
                 KeyChangeVisitor search = key -> rejectIfDuplicate(server, serverKeys, key);
                 search.visitFiles(server, new CommandResolver(primaries.recordsConnection()), progress);
             }

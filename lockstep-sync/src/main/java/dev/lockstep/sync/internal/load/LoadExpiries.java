@@ -67,13 +67,13 @@ final class LoadExpiries {
         return fieldTimes;
     }
 
-    /** Call this when the dry run has seen all expiry times. */
+    /** Fixes the mapping between real and provisional times. Call this when the dry run has seen all expiry times. */
     void seal() {
         keyTimes.seal();
         fieldTimes.seal();
     }
 
-    /** Call this before each round of a load. */
+    /** Call this before each pass over the files. */
     void resetExpiredCount() {
         expiredCount.reset();
     }
@@ -88,9 +88,10 @@ final class LoadExpiries {
     }
 
     /**
-     * Returns the real time for a provisional one; negative for any other.
+     * Returns the real time for a provisional one, or -1 if the time must stay as it is.
      *
-     * @param finalized the keys and fields whose real time looks provisional. A scan may return them twice, and must not change them again
+     * @param finalized the finished keys and fields whose real time happens to lie in the provisional range. A scan may return them twice,
+     *     and they must not be converted again
      */
     private long realExpiryMillis(
             KeyHashSet finalized, ProvisionalTimes times, int database, byte[] name, long timeMillis) {
@@ -104,6 +105,7 @@ final class LoadExpiries {
         return times == keyTimes ? countIfExpired(realMillis) : realMillis;
     }
 
+    /** Counts the key if its time has passed. Returns the time, raised to at least 1 because RESTORE takes 0 as no expiry. */
     private long countIfExpired(long expireAtMillis) {
         if (expireAtMillis <= wallClockMillis.getAsLong()) {
             expiredCount.increment();
@@ -147,7 +149,10 @@ final class LoadExpiries {
                         realExpiryMillis(finalized, keyTimes, database, key, timeMillis)));
     }
 
-    /** Looks at every hash, since commands may have renamed or copied those whose fields have provisional times. */
+    /**
+     * Sets the real field expiry times in a page of keys. Every hash is checked, since commands may have renamed or copied a hash with
+     * provisional times.
+     */
     private void finalizeFields(KeyHashSet finalized, TargetNode primary, int database, List<byte[]> page)
             throws RetryLaterException, InterruptedException {
         ServerConnection node = primary.connection();
@@ -196,6 +201,7 @@ final class LoadExpiries {
         for (int i = 0; i < queries.size(); i++) {
             List<Reply> times = replies.get(i).elements();
             for (int field = 0; field < times.size(); field++) {
+                // The query was: HPEXPIRETIME key FIELDS count field...
                 byte[] key = queries.get(i).bytes(1);
                 byte[] name = queries.get(i).bytes(4 + field);
                 byte[] keyAndField = ByteBuffer.allocate(Integer.BYTES + key.length + name.length)

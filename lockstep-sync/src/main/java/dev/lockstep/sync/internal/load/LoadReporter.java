@@ -20,7 +20,7 @@ final class LoadReporter {
     private static final Logger LOG = LoggerFactory.getLogger(LoadReporter.class);
 
     private static final long REPORT_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
-    /** The texts of failed scripts could be endless. */
+    /** Failed scripts could otherwise produce any number of distinct warnings. */
     private static final int MAX_WARNINGS = 100;
 
     private final LoadListener listener;
@@ -53,7 +53,9 @@ final class LoadReporter {
         reportProgress();
     }
 
-    /** Returns whether it has called the listener, which is a good time for other checks too. */
+    /**
+     * Adds processed bytes. Returns whether a progress report was due, so that callers can run their own periodic checks at the same rate.
+     */
     boolean advance(long bytes) throws InterruptedException {
         doneBytes += bytes;
         flushWarnings();
@@ -72,7 +74,7 @@ final class LoadReporter {
         listener.progress(phase, doneBytes, totalBytes);
     }
 
-    /** The listener gets the warning of another thread with the next progress. */
+    /** Reports a warning once. A warning from another thread is queued until the listener's thread next calls {@link #advance}. */
     void warn(String text) {
         synchronized (warnings) {
             if (warnings.size() < MAX_WARNINGS && warnings.add(text)) {

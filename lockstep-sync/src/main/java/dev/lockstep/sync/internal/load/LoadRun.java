@@ -29,15 +29,18 @@ import java.time.Duration;
  * dry run, and loads, with retries. Single use. Confined to one thread.
  */
 public final class LoadRun {
-    /* The target may lose its last writes in a failover, and no command may run twice. So this class then removes the loaded keys,
-     * and loads the files again. */
+    /* A failover may lose the target's last writes, and no AOF command may run twice. So a retry does not resume: it removes the loaded
+     * keys and loads the files again.
+     *
+     * The option --existing says what happens to keys that the target already has: FAIL refuses to load, KEEP adds only the missing keys,
+     * REPLACE deletes the selected keys first, and WIPE deletes all keys first. */
 
     private static final int MAX_ATTEMPTS = 3;
     private static final long POLL_MILLIS = 200;
     private static final int REQUIRED_STABLE_POLLS = 10;
     private static final Duration RESHARDING_TIMEOUT = Duration.ofMinutes(10);
 
-    /** The check keeps so much of the heap occupied, so that a load that would only just fit fails before the target changes. */
+    /** Heap that is kept allocated during the dry run, so that a load that would barely fit fails before the target changes. */
     private static final int RESERVE_BYTES = 4 << 20;
 
     private static final String PARTIAL_LOAD_ADVICE =
@@ -58,7 +61,11 @@ public final class LoadRun {
         this.reporter = new LoadReporter(listener);
     }
 
-    /** @param writesData false to stop after the check */
+    /**
+     * Runs the load.
+     *
+     * @param writesData false to stop after the dry run
+     */
     public LoadResult run(LoadSource source, Deployment target, boolean writesData) throws InterruptedException {
         try (NetworkThreads threads = NetworkThreads.start();
                 ServerAccess access = ServerAccess.open(target, threads, "lockstep-target");
@@ -88,7 +95,7 @@ public final class LoadRun {
             long targetKeyCount;
             try (TargetNodes primaries = context.connect()) {
                 unfinishedMarker = new UnfinishedLoadMarker(primaries, context);
-                targetKeyCount = check(loader, primaries, unfinishedMarker, context, leaseKeeper, writesData);
+                targetKeyCount = dryRun(loader, primaries, unfinishedMarker, context, leaseKeeper, writesData);
             }
             if (!writesData) {
                 keptKeys.summary(false).ifPresent(reporter::warn);
@@ -126,7 +133,10 @@ public final class LoadRun {
         }
     }
 
-    /** A full server refuses the lease. If the temporary keys of a killed load have filled it, they are removed without one. */
+    /**
+     * Acquires the lease, which a server at its maxmemory refuses to store. A killed load with {@code --existing keep} may have filled the
+     * server with temporary keys. So a load in that mode removes them without the lease, and tries once more.
+     */
     private LeaseKeeper acquireLease(TargetLoader loader, CopyContext context, boolean writesData)
             throws RetryLaterException, InterruptedException {
         for (boolean mayClean = writesData && options.existing == Existing.KEEP; ; mayClean = false) {
@@ -174,14 +184,14 @@ public final class LoadRun {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (RetryLaterException | OperatorNeededException | TargetRefusedException e) {
-            // The failure of the load itself says more.
+            // The load's own failure is more informative, so this one only causes the warning below.
         }
         reporter.warn(
                 "The target may keep keys that begin with lockstep:. The same command removes them when it runs again");
     }
 
-    /** Returns how many keys the target has besides those of loads. */
-    private long check(
+    /** Checks that the target can take the files. Returns the number of keys in the target, without the load's metadata keys. */
+    private long dryRun(
             TargetLoader loader,
             TargetNodes primaries,
             UnfinishedLoadMarker unfinishedMarker,
@@ -191,6 +201,7 @@ public final class LoadRun {
             throws RetryLaterException, InterruptedException {
         context.lease().registry().register(primaries.recordsConnection());
         if (options.existing == Existing.FAIL) {
+            // The arguments are fragments of the error message.
             new ExistingKeys(primaries, context)
                     .requireNone("the files have not", ". --existing keep adds only the keys that are missing");
         }
@@ -263,7 +274,7 @@ public final class LoadRun {
         }
     }
 
-    /** Waits for the end of a failover. */
+    /** Connects, retrying until the timeout so as to outlast a failover. */
     private static TargetNodes connect(CopyContext context) throws RetryLaterException, InterruptedException {
         long startNanos = context.nowNanos();
         while (true) {
@@ -282,7 +293,8 @@ public final class LoadRun {
     private TargetNodes connectWhenSlotsStable(CopyContext context) throws RetryLaterException, InterruptedException {
         long startNanos = context.nowNanos();
         for (int stablePolls = 0;
-                stablePolls < REQUIRED_STABLE_POLLS && context.shape().sharded();
+                stablePolls < REQUIRED_STABLE_POLLS
+                        && context.targetCapabilities().sharded();
                 Thread.sleep(POLL_MILLIS)) {
             try {
                 connectWritable(context, true).close();

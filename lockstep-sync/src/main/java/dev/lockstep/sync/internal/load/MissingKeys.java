@@ -36,18 +36,23 @@ import org.jspecify.annotations.Nullable;
  * absent from the target, plus the keys from which those were derived. Thread-safe after {@link #readTarget}.
  */
 final class MissingKeys {
-    /* In the sets, a key's database number is replaced by its generation, which follows the database's content through flushes and SWAPDB.
-     * The sets are bounded by the heap. A key that does not fit is replayed, and dropped afterwards if the target has it.
+    /* readFiles() first adds every key that the files leave behind to "missing" or "expired". readTarget() then removes the keys that the
+     * target has.
+     *
+     * In these sets, a key's database number is replaced by its generation, a number that follows the database's content through flushes
+     * and SWAPDB. The sets are bounded by the heap. A key that does not fit is replayed, and dropped afterwards if the target has it.
      *
      * To save target memory, a load can be split into rounds (passes over the files). Each replayed key has a rank, a hash bucket that
-     * selects its round. */
+     * selects its round. All other keys have the rank SKIPPED. */
 
     private static final int RANK_COUNT = 1 << 16;
     private static final int MAX_PATTERN_SORTS = 10_000;
 
     /**
-     * @param slots the only slots whose keys are taken from it; null for any
-     * @param generations as they are at the end of its files
+     * One server whose files are loaded.
+     *
+     * @param slots the slots whose keys are taken from this server; null for all
+     * @param generations the generations at the end of the server's files
      */
     private record Source(@Nullable BitSet slots, DatabaseGenerations generations) {}
 
@@ -67,14 +72,15 @@ final class MissingKeys {
     private final Set<Integer> finalGenerations = new HashSet<>();
     private final Map<Integer, Long> expiredByGeneration = new HashMap<>();
 
-    /** The outputs of each SORT that reads keys which it does not name. */
+    /** The destinations of SORT commands that read other keys through BY or GET patterns. */
     private final Set<DatabaseKey> patternSorts = new HashSet<>();
 
+    /** Whether every key must be replayed, because such a SORT may be replayed and its inputs are unknown. */
     private boolean needsAllKeys;
 
     private boolean selectsAnyKey;
 
-    /** @param sharedSlots those of which several servers have keys */
+    /** @param sharedSlots the slots that have keys in the files of several servers */
     MissingKeys(CopyContext context, BitSet sharedSlots, long expiredBeforeMillis) {
         this.selection = context.selection();
         this.sharedSlots = sharedSlots;
@@ -109,7 +115,7 @@ final class MissingKeys {
             page.removeIf(name -> !markPresent(DatabaseKey.of(database, name)));
             keptKeys.onPage(primary, database, page);
         }));
-        dependencies.assignRanks(this::ownRankOf);
+        dependencies.assignRanks(this::rankIgnoringDependencies);
         needsAllKeys = patternSorts.size() == MAX_PATTERN_SORTS
                 || patternSorts.stream().anyMatch(key -> rankOf(key) != SKIPPED);
         for (DatabaseKey key : dependencies.keys()) {
@@ -119,7 +125,7 @@ final class MissingKeys {
         }
     }
 
-    /** Returns whether the files have the key too. */
+    /** Records that the target has this key. Returns whether the files have it too. */
     private boolean markPresent(DatabaseKey targetKey) {
         boolean inFiles = false;
         for (DatabaseKey key : generationKeysOf(targetKey)) {
@@ -146,7 +152,7 @@ final class MissingKeys {
         return keys;
     }
 
-    /** Returns whether that has changed anything. */
+    /** Adds the key to the expired keys, or removes it. Returns whether the set has changed. */
     private boolean setExpired(DatabaseKey key, boolean isExpired) {
         if (isExpired && expired.isKnownAbsent(key.database(), key.name())) {
             expired.add(key.database(), key.name());
@@ -159,6 +165,7 @@ final class MissingKeys {
         return true;
     }
 
+    /** Whether all missing keys and dependencies have fitted into memory. */
     boolean isComplete() {
         return missing.isComplete() && dependencies.isComplete();
     }
@@ -189,10 +196,10 @@ final class MissingKeys {
     }
 
     private synchronized int rankOf(DatabaseKey key) {
-        return needsAllKeys ? 0 : dependencies.rankOf(key).orElseGet(() -> ownRankOf(key));
+        return needsAllKeys ? 0 : dependencies.rankOf(key).orElseGet(() -> rankIgnoringDependencies(key));
     }
 
-    private int ownRankOf(DatabaseKey key) {
+    private int rankIgnoringDependencies(DatabaseKey key) {
         if (!finalGenerations.contains(key.database()) || missing.isKnownAbsent(key.database(), key.name())) {
             return SKIPPED;
         }
@@ -209,7 +216,9 @@ final class MissingKeys {
                 key -> (long) rankOf(key) * rounds / RANK_COUNT == round);
     }
 
-    /** What a write leaves of a key. CHANGED says nothing about its expiry time. */
+    /**
+     * A key's state after a write. LIVE is known not to have expired; CHANGED was written by a command that does not show its expiry time.
+     */
     private enum State {
         LIVE,
         CHANGED,
@@ -287,6 +296,8 @@ final class MissingKeys {
             }
             KeyChangeVisitor.super.onKnownCommand(command, database, args);
             int[] keyIndexes = command.keyPositions().indexesIn(args);
+            // Record which keys the output is derived from. If the command also changes its inputs, as RENAME does,
+            // the dependency goes both ways.
             if (command == ReplicatedCommand.MOVE
                     || (keyIndexes.length > 1 && command.crossSlotRule() != CrossSlotRule.INDEPENDENT)) {
                 DatabaseKey output = ReplayFilter.outputOf(command, database, args);

@@ -30,7 +30,8 @@ import java.util.stream.IntStream;
  * Confined to one thread.
  */
 final class OpaqueCommandForwarder {
-    /* The target names a command's keys. A command without keys is never sent, so a file cannot configure or stop a server. */
+    /* A module command's keys are obtained from the target with COMMAND GETKEYS. An unknown command without keys is never sent, so a file
+     * cannot reconfigure or stop a server. */
 
     private final TargetNodes primaries;
     private final CopyContext context;
@@ -60,7 +61,10 @@ final class OpaqueCommandForwarder {
                 .toList();
     }
 
-    /** Handles one command of a unit. Returns false if it is an ordinary, known command. */
+    /**
+     * Handles one command of a unit (a single command or a transaction). Returns false for an ordinary command, which the caller must
+     * apply.
+     */
     boolean tryForward(ReplicationUnit unit, int index) throws RetryLaterException, InterruptedException {
         RespCommand args = unit.command(index);
         ReplicatedCommand command = ReplicatedCommand.of(args);
@@ -98,6 +102,8 @@ final class OpaqueCommandForwarder {
         if (areNamesUnchanged(keys)) {
             return args;
         }
+        // Find the key arguments by value. If the only key is the first argument, the others are not searched. More
+        // matches than keys are ambiguous.
         int[] keyIndexes = IntStream.range(
                         1, keys.size() == 1 && Arrays.equals(keys.get(0), args.bytes(1)) ? 2 : args.argCount())
                 .filter(index -> keys.stream().anyMatch(key -> Arrays.equals(key, args.bytes(index))))
@@ -149,9 +155,9 @@ final class OpaqueCommandForwarder {
             throw new OperatorNeededException(args.name() + " may write keys that are left out or renamed."
                     + " Load this file alone and whole into a single server, and copy from there");
         }
-        if (selection.databaseAtTarget(database) >= context.databases()) {
+        if (selection.databaseAtTarget(database) >= context.databaseCount()) {
             throw new OperatorNeededException(args.name() + " writes to database " + database + ", and the target has "
-                    + context.databases() + ". Choose another target, or use --map-database");
+                    + context.databaseCount() + ". Choose another target, or use --map-database");
         }
         Set<Integer> slots = keys.stream().map(KeySlot::of).collect(Collectors.toSet());
         if (primaries.isSharded() && slots.size() != 1) {

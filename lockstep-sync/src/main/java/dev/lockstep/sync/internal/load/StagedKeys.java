@@ -19,6 +19,10 @@ import java.util.function.Predicate;
 /**
  * Renames, moves and deletes the keys that a load has built under temporary (staged) names, which protect the target's existing keys and
  * other shards' keys. Each operation scans the target. Confined to one thread.
+ *
+ * <p>A staged name contains the key's final name and a kind: MISSING for a key that is added only if the target lacks it, SHARED for a key
+ * in a slot that several source shards have keys in, PART for a temporary key found in the files, and SWAPPED during
+ * {@link #swapDatabases}. A database of -1 stands for all databases.
  */
 final class StagedKeys {
 
@@ -48,7 +52,9 @@ final class StagedKeys {
         return found[0];
     }
 
-    /** Removes all, also those of an earlier load, and returns their number. Uses no command that a full server refuses. */
+    /**
+     * Removes all staged keys, including those of an earlier load, and returns their number. Uses no command that a full server refuses.
+     */
     long removeAll() throws RetryLaterException, InterruptedException {
         long[] removed = {0};
         forEachStagedKey(-1, kind -> true, (database, stagedName, finalName) -> {
@@ -59,9 +65,10 @@ final class StagedKeys {
     }
 
     /**
-     * Call this after one shard's files. Its keys in slots shared with other shards get the same kind of name as its other keys.
+     * Call this after loading one shard's files. Deletes the PART keys, and renames each SHARED key to its final name, or to its MISSING
+     * name if the load stages all keys.
      *
-     * @param otherShardWins whether another shard's key takes precedence over the one with this final name
+     * @param otherShardWins tests a final name: whether another shard's version of the key takes precedence
      */
     void finishShard(Predicate<byte[]> otherShardWins) throws RetryLaterException, InterruptedException {
         forEachStagedKey(
@@ -80,14 +87,16 @@ final class StagedKeys {
     }
 
     /**
-     * Gives each key its final name, unless the target has a key of that name.
+     * Gives each MISSING key its final name, unless the target has a key of that name.
      *
-     * @param wasMissing false for a key that the target had when the load began; it may have been deleted on purpose since
-     * @param kept receives the other keys that the target turns out to have
+     * @param wasMissing false for a key that the target had when the load began. Such a key is dropped, as it may have been deleted on
+     *     purpose since
+     * @param kept receives the keys that were thought missing, but exist in the target now
      */
     void publish(Predicate<DatabaseKey> wasMissing, TargetKeyScan.PageHandler kept)
             throws RetryLaterException, InterruptedException {
-        // A final name that is itself a staged name was left by a load into the source.
+        // If the final name is itself a staged name, the key is a leftover of an earlier load into the source, and is
+        // dropped.
         forEachStagedKey(
                 -1,
                 kind -> kind == Staging.Kind.MISSING,
@@ -98,7 +107,10 @@ final class StagedKeys {
                 kept);
     }
 
-    /** Does what SWAPDB would do if the databases had no other keys. */
+    /**
+     * Emulates SWAPDB for the staged keys only. The first database's keys move under SWAPPED names, so that they do not collide with the
+     * second's.
+     */
     void swapDatabases(int first, int second) throws RetryLaterException, InterruptedException {
         forEachStagedKey(first, kind -> kind == Staging.Kind.MISSING, (database, stagedName, finalName) -> {
             byte[] swapName = staging.stagedName(Staging.Kind.SWAPPED, finalName);

@@ -104,6 +104,8 @@ final class TargetCheck implements DryRunSink {
         memory.addCrossSlotCommand(database, effect);
         sizeLimits.clearTrackedStrings();
         CommandEffect.KeyedCommand keyed = effect.keyedCommand();
+        // Require the commands that emulate the effect: a scan for a command without keys, peek, add and remove for
+        // the transfer of an element, and otherwise DUMP and RESTORE.
         if (keyed == null) {
             requireScanAndUnlink();
         } else if (effect instanceof CommandEffect.Transfer transfer) {
@@ -123,7 +125,10 @@ final class TargetCheck implements DryRunSink {
         }
     }
 
-    /** Requires commands at every primary. The probe key is inserted after each template's command name, and replaces {@code KEY}. */
+    /**
+     * Requires that every primary permits these commands. The probe key is inserted as the first argument, and also replaces {@code KEY}:
+     * {@code "RENAME KEY"} checks {@code RENAME probeKey probeKey}.
+     */
     void requireKeyCommands(String... templates) throws RetryLaterException, InterruptedException {
         for (String template : templates) {
             List<String> args =
@@ -137,7 +142,7 @@ final class TargetCheck implements DryRunSink {
         return memory;
     }
 
-    /** The files since the last call have no key in common with any others. */
+    /** Ends a group of files that has no key in common with any other group, so that per-key state can be dropped. */
     void endGroup(int number) {
         memory.endGroup(number);
         sizeLimits.clearTrackedStrings();
@@ -179,23 +184,26 @@ final class TargetCheck implements DryRunSink {
      */
     void finish(LoadExpiries expiries, boolean usesStaging) throws RetryLaterException, InterruptedException {
         requireKeyCommands("SET 1", "DEL", "HGETALL");
-        boolean flushes = context.options().existing == Existing.WIPE;
-        if (flushes) {
+        boolean wipesTarget = context.options().existing == Existing.WIPE;
+        if (wipesTarget) {
             permissions.require("MULTI");
             permissions.require("WAIT", "0", "1");
         }
         if (usesStaging) {
             requireScanAndUnlink();
         } else if (context.options().existing == Existing.REPLACE
-                || (flushes && !permissions.isPermitted("FLUSHALL", "ASYNC"))) {
+                || (wipesTarget && !permissions.isPermitted("FLUSHALL", "ASYNC"))) {
+            // Existing keys are deleted by a scan. UNLINK is required only if there are keys to delete.
             requireScan();
             permissions.verifyPending();
             if (!permissions.isPermitted("UNLINK", probeKey)
-                    && new TargetSweep(primaries, SlotSets.all(), flushes ? KeySelection.ALL : context.selection())
+                    && new TargetSweep(primaries, SlotSets.all(), wipesTarget ? KeySelection.ALL : context.selection())
                             .hasKeys()) {
                 requireScanAndUnlink();
             }
         }
+        // Provisional expiry times are placeholders far in the future, which a final scan replaces with the real
+        // times.
         if (expiries.areProvisional()) {
             scansTarget = true;
             requireKeyCommands("PTTL");

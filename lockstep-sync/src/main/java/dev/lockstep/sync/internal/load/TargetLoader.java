@@ -61,14 +61,15 @@ final class TargetLoader {
     private final ParallelRunner runner;
     private final KeptKeyReporter keptKeys;
     private final FlushDetector flushDetector;
-    private boolean mayWriteAnyKeyTwice;
+    private boolean serversMayWriteSameKey;
     private MemoryPlan memoryPlan = MemoryPlan.UNLIMITED;
     private Staging staging = Staging.NONE;
 
     /** Null except with {@code --existing keep}. */
     private @Nullable MissingKeys missingKeys;
 
-    // What earlier attempts have done.
+    // The progress of earlier calls of load(), and the run IDs of the target's primaries at that time. A retry resumes
+    // from here.
     private Set<String> runIds = Set.of();
     private int finishedRounds;
     private int lastPublishedRound = -1;
@@ -115,15 +116,15 @@ final class TargetLoader {
     private MissingKeys findMissing(TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         // The target decides what has expired, and its clock may be behind.
-        long targetMillis = primaries.readFacts().stream()
+        long targetNowMillis = primaries.readFacts().stream()
                 .mapToLong(server -> server.number("server_time_usec") / 1000)
                 .min()
                 .orElse(0);
         MissingKeys result = new MissingKeys(
-                context, staging.sharedSlots(), loadOptions.asOfMillis().isPresent() ? 0 : targetMillis);
+                context, staging.sharedSlots(), loadOptions.asOfMillis().isPresent() ? 0 : targetNowMillis);
         CommandResolver resolver = new CommandResolver(primaries.recordsConnection());
         for (VerifiedServerData server : servers) {
-            BitSet slots = mayWriteAnyKeyTwice ? null : server.server().slots();
+            BitSet slots = serversMayWriteSameKey ? null : server.server().slots();
             result.readFiles(server, Objects.requireNonNull(selections.get(server)), slots, resolver, progress);
         }
         if (!result.isComplete()) {
@@ -142,26 +143,27 @@ final class TargetLoader {
             throws RetryLaterException, InterruptedException {
         BitSet seenSlots = new BitSet();
         BitSet sharedSlots = new BitSet();
-        boolean haveSlots = true;
+        boolean allSlotsKnown = true;
         for (VerifiedServerData server : servers) {
             BitSet slots = server.server().slots();
-            haveSlots &= slots != null;
+            allSlotsKnown &= slots != null;
             if (slots != null) {
                 slots.stream().filter(seenSlots::get).forEach(sharedSlots::set);
                 seenSlots.or(slots);
             }
         }
         KeyOwners owners = new KeyOwners(context);
+        // If slots do not separate the servers' keys, the files are scanned to find which server holds each key.
         boolean mayOverlap =
-                servers.size() > 1 && !(haveSlots && (sharedSlots.isEmpty() || loadOptions.isSingleSource()));
+                servers.size() > 1 && !(allSlotsKnown && (sharedSlots.isEmpty() || loadOptions.isSingleSource()));
         if (mayOverlap) {
             owners.scan(files, primaries, progress);
         }
-        mayWriteAnyKeyTwice = mayOverlap && hasCommands;
+        serversMayWriteSameKey = mayOverlap && hasCommands;
         for (VerifiedServerData server : servers) {
             BitSet slots = server.server().slots();
             KeySelection selection = context.selection();
-            if (mayWriteAnyKeyTwice) {
+            if (serversMayWriteSameKey) {
                 selection = selection.skipping(owners.heldByOthers(server));
             } else if (slots != null && slots.cardinality() < KeySlot.COUNT) {
                 selection = selection.skipping(key -> !slots.get(KeySlot.of(key.name())));
@@ -172,7 +174,7 @@ final class TargetLoader {
     }
 
     private List<List<VerifiedServerData>> groups() {
-        if (mayWriteAnyKeyTwice || staging.includesTempKeys()) {
+        if (serversMayWriteSameKey || staging.includesTempKeys()) {
             return List.of(servers);
         }
         List<List<VerifiedServerData>> groups = new ArrayList<>();
@@ -245,6 +247,7 @@ final class TargetLoader {
                         missingKeys == null ? key -> true : missingKeys::isMissing));
     }
 
+    /** Replays one server's files, as a dry run unless {@code check} is null. Returns the files' function libraries by name. */
     private Map<String, byte[]> runPass(
             TargetNodes primaries,
             VerifiedServerData server,
@@ -270,7 +273,7 @@ final class TargetLoader {
                 .run(server);
     }
 
-    /** Returns how many keys had expired. */
+    /** Makes one attempt to load the files. Returns how many of their keys had already expired. */
     long load(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
         if (missingKeys == null) {
             awaitLazyFree(primaries, progress);
@@ -281,7 +284,8 @@ final class TargetLoader {
         Set<String> currentRunIds = primaries.readFacts().stream()
                 .map(server -> server.text("run_id"))
                 .collect(Collectors.toSet());
-        // The application may have consumed the keys of finished rounds. Only a new primary may lack them.
+        // A retry skips the finished rounds, since the application may already have consumed their keys. It starts
+        // over if a primary has changed or has no run ID, since a new primary may lack those keys.
         if (missingKeys == null || !currentRunIds.equals(runIds) || currentRunIds.contains("")) {
             runIds = currentRunIds;
             finishedRounds = 0;
@@ -307,8 +311,9 @@ final class TargetLoader {
                 checkEvictions(primaries, evictedBefore);
             }
             if (missingKeys != null) {
-                flushDetector.requireNoFlush(primaries); // a key may have only its later writes
-                // In a repeated round the load meets its own keys.
+                flushDetector.requireNoFlush(primaries); // after a flush, a staged key may lack its earlier writes
+                // A repeated round finds the keys that it published before, which must not be reported as the target's
+                // own.
                 TargetKeyScan.PageHandler occupied =
                         round > lastPublishedRound ? keptKeys : (primary, database, keys) -> {};
                 lastPublishedRound = Math.max(lastPublishedRound, round);
@@ -346,6 +351,7 @@ final class TargetLoader {
         }
     }
 
+    /** Replaces the provisional expiry times, which kept keys from expiring during the load, with the real ones. */
     private void finalizeExpiries(TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         if (expiries.areProvisional()) {
@@ -364,13 +370,17 @@ final class TargetLoader {
         runner.run(
                 slotsByNode(primaries, context.selection()), primaries, context, progress, (assigned, nodes, sink) -> {
                     for (BitSet slots : assigned) {
+                        // In all databases (-1).
                         sink.runScan(
                                 new TargetSweep(nodes, slots, context.selection()).deletionScan(-1, slot -> false));
                     }
                 });
     }
 
-    /** Splits the slots so that a walk over each part scans one node, unless keys are renamed and may be anywhere. */
+    /**
+     * Splits the slots by target node, so that the nodes can be scanned in parallel. Returns a single part if keys are renamed, since they
+     * may then be on any node.
+     */
     private static List<BitSet> slotsByNode(TargetNodes primaries, KeySelection selection) {
         if (!primaries.isSharded() || selection.mapping().renamesKeys()) {
             return List.of(SlotSets.all());

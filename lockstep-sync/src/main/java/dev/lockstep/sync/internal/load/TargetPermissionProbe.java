@@ -83,8 +83,11 @@ final class TargetPermissionProbe {
         private final TargetNode primary;
         private final Set<String> seenCommands = new HashSet<>();
         private final List<RespCommand> pending = new ArrayList<>();
+        /** The node's error for MULTI or EXEC; null if it permits transactions. */
         private final @Nullable String transactionRefusal;
+        /** The user name for ACL DRYRUN; null if it is unknown or not needed. */
         private final @Nullable String user;
+
         private final boolean canAccessAllKeys;
         private long pendingBytes;
 
@@ -100,6 +103,7 @@ final class TargetPermissionProbe {
             user = transactionRefusal == null
                     ? null
                     : primary.connection().callOrError("ACL", "WHOAMI").string();
+            // A user who may write two arbitrary keys is assumed to have no key restrictions.
             canAccessAllKeys =
                     findRefusals(List.of(RespCommand.of("INCR", "\u0001"), RespCommand.of("INCR", "~any key~")))
                             .stream()
@@ -116,6 +120,7 @@ final class TargetPermissionProbe {
             }
             boolean isSelect = name.equals("SELECT");
             boolean isNew = seenCommands.add(isSelect || name.equals("XGROUP") ? name + " " + args.text(1) : name);
+            // Each command is probed once, or at every use if the user has key restrictions.
             if (isNew || (!canAccessAllKeys && !isSelect)) {
                 byte[][] truncated = new byte[args.argCount()][];
                 for (int i = 0; i < truncated.length; i++) {
@@ -156,7 +161,10 @@ final class TargetPermissionProbe {
                             + ". Grant its user these commands and their keys, or choose a target that has not renamed them");
         }
 
-        /** For each command, why the node refuses it; null if it does not, or if that cannot be found out. */
+        /**
+         * Returns the node's error for each command. An element is null if the command is permitted, or if probing is impossible (the probe
+         * methods then return no replies).
+         */
         List<@Nullable String> findRefusals(List<RespCommand> commands)
                 throws RetryLaterException, InterruptedException {
             List<Reply> replies = transactionRefusal == null ? probeByQueueing(commands) : probeByAclDryRun(commands);
@@ -180,7 +188,8 @@ final class TargetPermissionProbe {
         private List<Reply> probeByQueueing(List<RespCommand> commands)
                 throws RetryLaterException, InterruptedException {
             try (TargetNode separate = context.connectExtra(primary)) {
-                // Nothing is sent to a proxy that would run it at once.
+                // First check with a harmless command that MULTI really queues, since a proxy might run the commands
+                // at once.
                 boolean queues = separate.connection().callOrError(MULTI) instanceof Reply.Status
                         && "QUEUED"
                                 .equals(separate.connection()

@@ -15,7 +15,7 @@ import java.util.stream.IntStream;
 /** Checks the commands of a load, and the strings that they build, against the target's size limits. Confined to one thread. */
 final class TargetSizeLimits {
 
-    /** No server can be set to take less. */
+    /** The lowest value to which either limit can be configured. */
     private static final long MIN_LIMIT_BYTES = 1 << 20;
 
     private static final int MAX_TRACKED_STRINGS = 10_000;
@@ -24,6 +24,7 @@ final class TargetSizeLimits {
     private static final String QUERY_BUFFER_LIMIT = "client-query-buffer-limit";
 
     private final CopyContext context;
+    /** The limits in bytes, keyed by node address and setting name; -1 if the node does not reveal the setting. */
     private final Map<String, Long> limits = new HashMap<>();
 
     /** An LRU map from key to {@code [database, minimum length]}, to follow growth by APPEND. */
@@ -69,6 +70,7 @@ final class TargetSizeLimits {
         } else if (command.argEquals(0, "SWAPDB")) {
             clearTrackedStrings();
         } else if (!recentStrings.isEmpty() && !command.argEquals(0, "PEXPIREAT")) {
+            // Any other command may have replaced or deleted the strings that it names.
             IntStream.range(1, command.argCount()).forEach(index -> recentStrings.remove(command.view(index)));
         }
     }

@@ -33,7 +33,12 @@ final class UnfinishedLoadMarker {
         return earlierMarker != null && earlierMarker.endsWith(" of " + selection);
     }
 
-    /** @throws OperatorNeededException if a load that keeps the target's keys would surely keep some of the earlier one */
+    /**
+     * Checks a load with {@code --existing keep}, which would keep the partial data of an earlier unfinished load. If the selections
+     * differ, it only warns.
+     *
+     * @throws OperatorNeededException if the earlier load selected all keys, or the same keys as this one
+     */
     void checkForKeep() {
         String problem = "The load at " + earlierMarker
                 + " has not finished. Its keys may have old values, and expiry times that are thousands of years too late";

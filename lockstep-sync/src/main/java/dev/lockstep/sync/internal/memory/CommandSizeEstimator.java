@@ -22,8 +22,9 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Simulates how AOF commands change the memory used by their keys, to predict whether a load fits into the target. Commands must be in
- * {@link CanonicalForm}. Needs no server. Confined to one thread.
+ * Simulates how AOF commands change the memory used by their keys, to predict whether a load fits into the target. Each key's size has a
+ * lower bound, plus "uncertain" bytes that it may or may not use. Commands must be in {@link CanonicalForm}, which for example has only
+ * absolute expiry times. Needs no server. Confined to one thread.
  */
 final class CommandSizeEstimator {
 
@@ -97,7 +98,11 @@ final class CommandSizeEstimator {
         return table == null ? null : table.remove(database, key);
     }
 
-    /** @param family the data type that the command creates; null if it creates no key, and is allowed on a full server */
+    /**
+     * Applies a change to a key's size.
+     *
+     * @param family the data type that the command creates; null for a command that creates no key, which a full server still accepts
+     */
     private void update(int database, byte[] key, @Nullable Family family, BiConsumer<KeySize, KeySizeTable> change) {
         KeySizeTable table = tableForKey.apply(key);
         if (table == null) {
@@ -134,7 +139,8 @@ final class CommandSizeEstimator {
         KeySize size;
         try {
             size = KeySize.of(DumpPayload.convert(restore.bytes(3), format, Set.of()), layout, maxTracked);
-        } catch (IOException | OperatorNeededException e) { // the target judges the payload itself
+        } catch (IOException | OperatorNeededException e) {
+            // an unreadable payload is left for the target to accept or refuse
             size = new KeySize(Family.OTHER, layout);
             size.addUncertainBytes((long) KeySize.OPAQUE_EXPANSION * restore.totalBytes());
         }
@@ -209,6 +215,7 @@ final class CommandSizeEstimator {
 
     private static void applySingleKey(ReplicatedCommand command, RespCommand args, KeySize size, KeySizeTable table) {
         int count = args.argCount();
+        // How many members of the collection may still be remembered individually, to tell updates from additions.
         long maxTracked = table.freeMembers();
         switch (command) {
             case PEXPIREAT, PERSIST -> size.expires = command == ReplicatedCommand.PEXPIREAT;
@@ -247,6 +254,7 @@ final class CommandSizeEstimator {
                 addScored(args, command == ReplicatedCommand.GEOADD ? 3 : 2, size, maxTracked);
             case HINCRBY -> size.put(args.view(2), COUNTER, maxTracked);
             case HSET, HMSET, HSETNX, HSETEX -> {
+                // The field-value pairs follow the key, or "FIELDS count" in HSETEX.
                 int first = command == ReplicatedCommand.HSETEX
                         ? IntStream.range(2, count)
                                         .filter(i -> args.argEquals(i, "FIELDS"))
@@ -300,7 +308,7 @@ final class CommandSizeEstimator {
                 : Long.parseLong(offset);
     }
 
-    /** How many of so many elements lie between the command's two indexes. */
+    /** Returns how many elements of a collection of this length lie between the command's start and stop indexes. */
     private static long countInRange(RespCommand args, long length) {
         long first = args.number(2) < 0 ? Math.max(0, length + args.number(2)) : args.number(2);
         long last = args.number(3) < 0 ? length + args.number(3) : Math.min(length - 1, args.number(3));

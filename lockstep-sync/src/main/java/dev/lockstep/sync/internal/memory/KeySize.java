@@ -16,7 +16,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class KeySize {
 
-    /** Covers tables that have just doubled, and rounding that the layout does not know. */
+    /**
+     * Slack is added only to the estimate. It covers hash tables that have just doubled, and allocator rounding that the layout does not
+     * model.
+     */
     private static final int KEY_SLACK_BYTES = 32;
 
     private static final int TABLE_ELEMENT_SLACK_BYTES = 32;
@@ -48,10 +51,15 @@ final class KeySize {
     /** The hash table overhead of the elements added since the last removal. */
     private long addedTableOverhead;
 
+    /** The length of the longest element, which decides between listpack and hash table encoding. */
     private long maxLength;
+
     private boolean allIntegers = true;
 
-    /** Distinguishes an update of a field or member from an addition. */
+    /**
+     * The size of each tracked field or member, by the hash of its name. It distinguishes an update from an addition. Only a limited number
+     * of members is tracked.
+     */
     private @Nullable IntObjectHashMap<Integer> bytesByMemberHash;
 
     private boolean hasUntrackedMembers;
@@ -61,7 +69,11 @@ final class KeySize {
         this.layout = layout;
     }
 
-    /** @param maxTracked how many members it may remember */
+    /**
+     * Measures a value of a snapshot or DUMP payload.
+     *
+     * @param maxTracked the maximum number of members to track individually
+     */
     static KeySize of(ConvertedValue value, MemoryLayout layout, long maxTracked)
             throws IOException, RetryLaterException, InterruptedException {
         KeySize size = new KeySize(value.family(), layout);
@@ -89,6 +101,7 @@ final class KeySize {
         return family == Family.LIST && layout.compressesLists() ? 0 : collectionBytes(isHashTable(false));
     }
 
+    /** Returns the known size, plus a proportional margin, the uncertain bytes, and slack per key, per type and per element. */
     long estimatedBytes() {
         boolean isHashTable = isHashTable(true);
         long knownBytes = family == Family.STRING ? minBytes() : collectionBytes(isHashTable);
@@ -104,6 +117,7 @@ final class KeySize {
                 + perElement * elementCount;
     }
 
+    /** @param assumeDefaults whether encoding limits that the server hides count as their defaults, instead of as unlimited */
     private boolean isHashTable(boolean assumeDefaults) {
         return layout.isHashTable(family, elementCount, maxLength, allIntegers, assumeDefaults);
     }
@@ -139,7 +153,7 @@ final class KeySize {
         string = value;
     }
 
-    /** A string that grows gets spare capacity. */
+    /** Extends a string to at least this length. Redis preallocates as much again, up to 1 MiB. */
     void growTo(long length) {
         string = new StringSize(Math.max(length, string.length()), false);
         uncertainBytes = Math.max(uncertainBytes, Math.min(string.length(), 1 << 20));
@@ -151,7 +165,7 @@ final class KeySize {
 
     /** Adds an element that is surely new, and returns its bytes. */
     long add(StringSize name, StringSize value) {
-        long size = measure(name, value);
+        long size = recordElementSize(name, value);
         elementCount++;
         addedTableOverhead += layout.tableOverhead(family, name, value);
         elementBytes += size;
@@ -159,7 +173,7 @@ final class KeySize {
         return size;
     }
 
-    private long measure(StringSize name, StringSize value) {
+    private long recordElementSize(StringSize name, StringSize value) {
         long size = layout.elementBytes(family, name, value);
         minElementBytes = Math.min(minElementBytes, size);
         maxElementBytes = Math.max(maxElementBytes, size);
@@ -188,8 +202,8 @@ final class KeySize {
             track(hash, add(name, value), maxTracked);
             return;
         }
-        // It may be new, or may replace the largest field.
-        long size = measure(name, value);
+        // An untracked member may be new, or in the worst case may replace the largest field.
+        long size = recordElementSize(name, value);
         uncertainBytes += size + minTableOverhead;
         if (family == Family.HASH) {
             reduceLowerBound(elementBytes - maxElementBytes + size);
@@ -217,14 +231,14 @@ final class KeySize {
                 maxElementBytes + minTableOverhead, (elementBytes + uncertainBytes) / Math.max(1, elementCount));
     }
 
-    /** Adds an element that has about so many bytes, but may be empty. */
+    /** Adds an element of unknown content. The lower bound counts it as empty. */
     void addEstimated(long estimatedBytes) {
         long minBytes = add(StringSize.NONE, StringSize.NONE);
         uncertainBytes += Math.max(0, estimatedBytes - minBytes);
         maxElementBytes = Math.max(maxElementBytes, estimatedBytes);
     }
 
-    /** Removes so many elements, which may be the largest. */
+    /** Removes {@code count} unknown elements. The lower bound assumes the largest elements, and the estimate average ones. */
     void removeAny(long count) {
         long removed = Math.max(0, Math.min(count, elementCount));
         long average = averageElementBytes();
@@ -241,7 +255,7 @@ final class KeySize {
         addedTableOverhead = 0;
     }
 
-    /** Any number of its elements may be gone. */
+    /** Records that any number of elements may be gone: the lower bound drops to 0, and their bytes become uncertain. */
     void removeUnknownCount() {
         uncertainBytes += elementBytes
                 + elementBytes / 5

@@ -14,8 +14,9 @@ import org.jspecify.annotations.Nullable;
  * load fits. Each size has a lower bound and a generous estimate. Confined to one thread.
  */
 final class KeySizeTable {
-    /* When the table is full, it keeps the large keys and a sample of the others, chosen by hash. A sampled key stands for `weight` keys,
-     * but only with its bytes up to the threshold, so that a single large key is not multiplied. The bounds allow for the sample's error. */
+    /* When the table is full, it keeps the large keys and a sample of the others, chosen by hash. Each sampled key then stands for
+     * sampleWeight keys. Only its bytes up to largeKeyThresholdBytes are multiplied, so that a single large key cannot distort the sum. The
+     * reported bounds include the sampling error. */
 
     private static final int HEAP_BYTES_PER_KEY = 400;
     private static final int HEAP_BYTES_PER_MEMBER = 48;
@@ -29,6 +30,7 @@ final class KeySizeTable {
     private record Entry(
             KeySize size, int database, boolean isTemporary, long minBytes, long estimatedBytes, int prefixBytes) {}
 
+    /** A sum of sizes extrapolated from the sample, with its variance. The sign is 1 to add a key, and -1 to remove it. */
     private final class SampledSum {
         long total;
         double variance;
@@ -37,8 +39,8 @@ final class KeySizeTable {
             long capped = Math.min(bytes, largeKeyThresholdBytes);
             total += sign * (bytes - capped);
             if (isSampled(hash)) {
-                total += sign * capped * weight;
-                variance += sign * (double) capped * capped * weight * (weight - 1);
+                total += sign * capped * sampleWeight;
+                variance += sign * (double) capped * capped * sampleWeight * (sampleWeight - 1);
             }
         }
 
@@ -54,7 +56,7 @@ final class KeySizeTable {
     private final long maxMembers;
     private final Map<Long, Entry> entriesByHash = new HashMap<>();
     private long trackedMembers;
-    private long weight = 1;
+    private long sampleWeight = 1;
     private long largeKeyThresholdBytes;
     private SampledSum minBytes = new SampledSum();
     private SampledSum estimatedBytes = new SampledSum();
@@ -83,7 +85,7 @@ final class KeySizeTable {
         return maxMembers / 2 - trackedMembers;
     }
 
-    /** A server compares its memory with its limit before a write, so call this before each. */
+    /** Updates the peaks. Call it before each write, because that is when a server checks its memory limit. */
     void recordPeak() {
         recordPeak(0, 0);
     }
@@ -118,7 +120,7 @@ final class KeySizeTable {
         return entry.size;
     }
 
-    /** The size must not change until it is removed again. */
+    /** Adds or replaces a key. The caller must not modify {@code size} while it is in the table. */
     void put(int database, byte[] name, KeySize size) {
         byte[] realName = Staging.finalNameOf(name);
         long keyBytes = layout.keyBytes(realName.length, size.expires);
@@ -148,6 +150,7 @@ final class KeySizeTable {
         trackedMembers += (long) sign * entry.size.trackedMembers();
     }
 
+    /** Raises the large-key threshold to twice the size at the 7/8 quantile, and halves the sample until the table is at most half full. */
     private void compact() {
         long[] sizes = entriesByHash.values().stream()
                 .mapToLong(Entry::estimatedBytes)
@@ -156,7 +159,7 @@ final class KeySizeTable {
         largeKeyThresholdBytes = Math.max(largeKeyThresholdBytes, 2 * sizes[sizes.length / 8 * 7]);
         dropUnsampled();
         while (entriesByHash.size() > maxKeys / 2) {
-            weight *= 2;
+            sampleWeight *= 2;
             dropUnsampled();
         }
         recount();
@@ -170,12 +173,12 @@ final class KeySizeTable {
     }
 
     private boolean isSampled(long hash) {
-        return (hash & (weight - 1)) == 0;
+        return (hash & (sampleWeight - 1)) == 0;
     }
 
     private void recount() {
         if (entriesByHash.isEmpty()) {
-            weight = 1;
+            sampleWeight = 1;
             largeKeyThresholdBytes = 0;
         }
         minBytes = new SampledSum();

@@ -15,9 +15,10 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A primary of the target whose {@code maxmemory} the load must respect.
+ * A target primary whose {@code maxmemory} a load of RDB and AOF files must respect.
  *
- * @param evictsExpiring whether it makes room by evicting keys that expire, and the load allows that
+ * @param layout the sizes of the server's allocations
+ * @param evictsExpiring whether the server evicts keys that have an expiry time, and the load allows that
  */
 record LimitedNode(MemoryLayout layout, boolean evictsExpiring) {
 
@@ -47,6 +48,7 @@ record LimitedNode(MemoryLayout layout, boolean evictsExpiring) {
                         String.valueOf(reply.element(i).string()));
             }
         }
+        // The layout needs only INFO and the settings, so the other facts stay empty.
         ServerFacts facts =
                 new ServerFacts(info.address(), info.info(), settings, null, null, 0, 0, info.permissions());
         return new LimitedNode(new MemoryLayout(facts, format, detectAllocator(node, facts, probeKey)), evictsExpiring);
@@ -71,6 +73,8 @@ record LimitedNode(MemoryLayout layout, boolean evictsExpiring) {
         commands.add(RespCommand.of(ascii("DEL"), probeKey));
         List<Reply> replies = node.callAll(commands);
         long firstBytes = replies.get(commandsPerValue - 1).number(0);
+        // How much more memory the second value takes than the first, which reveals the rounding; -1 if the probe
+        // failed.
         long sizeStepBytes =
                 replies.stream().anyMatch(reply -> reply instanceof Reply.Failure || reply instanceof Reply.Nil)
                         ? -1

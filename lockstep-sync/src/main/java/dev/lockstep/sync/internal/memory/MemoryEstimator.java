@@ -76,28 +76,30 @@ public final class MemoryEstimator {
         }
         KeySize size = KeySize.of(value, table.layout, hasCommands ? table.freeMembersForSnapshot() : 0);
         if (millisLeft <= EXPIRES_SOON_MILLIS) {
+            // The key may be gone in time, so it counts for the estimate but not for the lower bound.
             long estimatedBytes = size.estimatedBytes();
             size = new KeySize(RdbType.Family.OTHER, table.layout);
             size.addUncertainBytes(estimatedBytes);
         }
         size.expires = expireAtMillis >= 0;
         long bufferBytes = value.length() + table.layout.spareBufferBytes(value.length());
+        // The request's buffers count for the lower bound only if the value is large and must be sent in one piece.
         table.recordPeak(
                 value.isSplittable() || value.length() < LARGE_REQUEST_BYTES ? 0 : bufferBytes,
                 bufferBytes + bufferBytes / 4);
         table.put(database, key, size);
     }
 
-    public void addCommand(int database, RespCommand words) throws RetryLaterException, InterruptedException {
+    public void addCommand(int database, RespCommand command) throws RetryLaterException, InterruptedException {
         if (!memory.isLimited()) {
             return;
         }
-        if (words.argEquals(0, "FLUSHALL") || words.argEquals(0, "FLUSHDB")) {
-            tables.values().forEach(table -> table.flush(words.argEquals(0, "FLUSHALL") ? -1 : database));
-        } else if (words.argEquals(0, "SWAPDB") || words.argEquals(0, "EVAL")) {
+        if (command.argEquals(0, "FLUSHALL") || command.argEquals(0, "FLUSHDB")) {
+            tables.values().forEach(table -> table.flush(command.argEquals(0, "FLUSHALL") ? -1 : database));
+        } else if (command.argEquals(0, "SWAPDB") || command.argEquals(0, "EVAL")) {
             forgetAll();
         } else {
-            commandSizes.apply(database, words);
+            commandSizes.apply(database, command);
         }
     }
 

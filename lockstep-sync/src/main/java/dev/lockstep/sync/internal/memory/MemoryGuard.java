@@ -26,8 +26,9 @@ import java.util.concurrent.TimeUnit;
  * keys. Confined to one thread.
  */
 public final class MemoryGuard implements WriteAdmission {
-    /* Each measurement grants a credit of a fraction of the free memory, and each write is charged its estimated size. So the
-     * measurements get denser towards the limit, and an estimate may be several times too low without harm. */
+    /* Each measurement of a primary's memory (by INFO) grants a credit of a fraction of the free memory, and each write is charged its
+     * estimated size. When the credit is used up or expires, the writes in flight are drained and the memory is measured again. So
+     * measurements become more frequent near the limit, and an estimate may be several times too low without harm. */
 
     private static final int CREDIT_DIVISOR = 8;
     private static final long MIN_RESERVE_BYTES = 256 << 10;
@@ -83,7 +84,8 @@ public final class MemoryGuard implements WriteAdmission {
         this.context = context;
         this.splitsValues = plan.splitsValues();
         this.nextPollNanos = context.nowNanos();
-        // A replica that was promoted since the check is taken to be like another primary.
+        // A primary that the plan lacks, because it was promoted after the memory check, gets the profile of any other
+        // primary.
         plan.guardedNodes().values().stream()
                 .findAny()
                 .ifPresent(any -> primaries
@@ -107,6 +109,10 @@ public final class MemoryGuard implements WriteAdmission {
         return accounts.containsKey(primary);
     }
 
+    /**
+     * Charges a snapshot value. Returns false if memory is too tight for one RESTORE, so that the caller must build the value by several
+     * commands.
+     */
     @Override
     public boolean admitValue(TargetNode primary, int nameLength, ConvertedValue value, Drain drain)
             throws IOException, RetryLaterException, InterruptedException {
@@ -134,7 +140,7 @@ public final class MemoryGuard implements WriteAdmission {
     }
 
     @Override
-    public void admitCommand(TargetNode primary, RespCommand words, Drain drain)
+    public void admitCommand(TargetNode primary, RespCommand args, Drain drain)
             throws RetryLaterException, InterruptedException {
         Account account = accounts.get(primary);
         if (account == null) {
@@ -142,11 +148,11 @@ public final class MemoryGuard implements WriteAdmission {
         }
         long bytes = withBuffers(
                 account.profile.layout,
-                words.totalBytes(),
-                ReplicatedCommand.of(words) == ReplicatedCommand.RESTORE
-                        ? CommandSizeEstimator.sizeOfRestore(words, context.targetFormat(), account.profile.layout, 0)
+                args.totalBytes(),
+                ReplicatedCommand.of(args) == ReplicatedCommand.RESTORE
+                        ? CommandSizeEstimator.sizeOfRestore(args, context.targetFormat(), account.profile.layout, 0)
                                 .estimatedBytes()
-                        : words.totalBytes() + (long) BYTES_PER_ARGUMENT * words.argCount());
+                        : args.totalBytes() + (long) BYTES_PER_ARGUMENT * args.argCount());
         if (!account.tryCharge(bytes)) {
             drain.run();
             account.measureAndCharge(bytes);
@@ -154,52 +160,52 @@ public final class MemoryGuard implements WriteAdmission {
     }
 
     /** Charges what a command allocates beyond its own length: a copy of other keys, or a string up to an offset. */
-    public void admitGrowth(TargetNode primary, int database, RespCommand words, Drain drain)
+    public void admitGrowth(TargetNode primary, int database, RespCommand args, Drain drain)
             throws RetryLaterException, InterruptedException {
         Account account = accounts.get(primary);
-        ReplicatedCommand command = ReplicatedCommand.of(words);
+        ReplicatedCommand command = ReplicatedCommand.of(args);
         if (account == null || command == null) {
             return;
         }
-        long stringLength = CommandSizeEstimator.minStringLength(command, words);
+        long stringLength = CommandSizeEstimator.minStringLength(command, args);
         if (stringLength > 0) {
-            DatabaseKey key = DatabaseKey.of(database, words.bytes(1));
+            DatabaseKey key = DatabaseKey.of(database, args.bytes(1));
             long charged = account.chargedLengths.getOrDefault(key, 0L);
             if (!account.tryCharge(Math.max(0, stringLength - charged))) {
                 drain.run();
                 account.measureAndCharge(
-                        Math.max(0, stringLength - memoryUsage(primary, database, List.of(words.bytes(1)))[0]));
+                        Math.max(0, stringLength - memoryUsage(primary, database, List.of(args.bytes(1)))[0]));
             }
             account.rememberLength(key, Math.max(charged, stringLength));
             return;
         }
         if (!account.chargedLengths.isEmpty() && command != ReplicatedCommand.PEXPIREAT) {
-            Arrays.stream(command.keyPositions().indexesOrEmpty(words))
-                    .forEach(
-                            keyIndex -> account.chargedLengths.remove(DatabaseKey.of(database, words.bytes(keyIndex))));
+            Arrays.stream(command.keyPositions().indexesOrEmpty(args))
+                    .forEach(keyIndex -> account.chargedLengths.remove(DatabaseKey.of(database, args.bytes(keyIndex))));
         }
         boolean derives = command.crossSlotRule() == CrossSlotRule.COMPUTED
                 || command.crossSlotRule() == CrossSlotRule.DUPLICATED;
         if (derives && !account.tryCharge(account.profile.largestDerivedBytes)) {
             drain.run();
             long maxBytes = CommandSizeEstimator.maxDerivedBytes(
-                    command, memoryUsage(primary, database, CommandSizeEstimator.inputsOf(command, words)));
-            // A range or an intersection may be tiny, so it only brings the next measurement forward.
+                    command, memoryUsage(primary, database, CommandSizeEstimator.inputsOf(command, args)));
+            // The result of a range or an intersection may be tiny. So its maximum size need not be free; it only uses
+            // up credit, which brings the next measurement forward.
             long required = AS_LARGE_AS_INPUTS.contains(command)
-                    ? maxBytes - replacedBytes(primary, database, command, words)
+                    ? maxBytes - replacedBytes(primary, database, command, args)
                     : 0;
             account.measureAndCharge(Math.max(0, required));
             account.tryCharge(maxBytes - required);
         }
     }
 
-    private static long replacedBytes(TargetNode primary, int database, ReplicatedCommand command, RespCommand words)
+    private static long replacedBytes(TargetNode primary, int database, ReplicatedCommand command, RespCommand args)
             throws RetryLaterException, InterruptedException {
-        int otherDatabase = EffectDecision.destinationDatabaseOf(command, words);
+        int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
         return memoryUsage(
                 primary,
                 otherDatabase < 0 ? database : otherDatabase,
-                List.of(words.bytes(command.writtenKeyIndexes(words)[0])))[0];
+                List.of(args.bytes(command.writtenKeyIndexes(args)[0])))[0];
     }
 
     private static long[] memoryUsage(TargetNode primary, int database, List<byte[]> keys)
@@ -219,7 +225,9 @@ public final class MemoryGuard implements WriteAdmission {
                         .toArray();
     }
 
-    /** Measures while the load writes nothing, since it still holds memory that the applications may come to need. */
+    /**
+     * Measures periodically even while the load writes nothing, since applications may come to need the memory that the loaded keys hold.
+     */
     public void poll() throws RetryLaterException, InterruptedException {
         if (accounts.isEmpty() || context.nowNanos() - nextPollNanos < 0) {
             return;
@@ -252,8 +260,8 @@ public final class MemoryGuard implements WriteAdmission {
         private long expiresAtNanos;
 
         /**
-         * The load waits for reclaimed memory this far from the reserve, where a few client buffers cannot stop it. Zero once a wait has
-         * timed out.
+         * Extra headroom that the load waits for, so that a few client buffers cannot push the server into the reserve. Zero once such a
+         * wait has timed out.
          */
         private long marginBytes;
 
@@ -270,6 +278,7 @@ public final class MemoryGuard implements WriteAdmission {
             chargedLengths.put(key, length);
         }
 
+        /** Deducts the bytes in any case, and returns whether the credit covered them and has not expired. */
         boolean tryCharge(long bytes) {
             creditBytes -= bytes;
             return creditBytes >= 0 && context.nowNanos() - expiresAtNanos < 0;
@@ -280,7 +289,11 @@ public final class MemoryGuard implements WriteAdmission {
             return max == 0 ? Long.MAX_VALUE : max - LimitedNode.usedBytes(facts) - profile.reserveBytes;
         }
 
-        /** Measures the free memory and renews the credit. All earlier writes must have been answered. */
+        /**
+         * Waits until the primary has headroom for these bytes, and renews the credit. All earlier writes must have been answered.
+         *
+         * @throws TargetFullException if the wait times out, or more than a quarter of the reserve is in use
+         */
         void measureAndCharge(long bytes) throws RetryLaterException, InterruptedException {
             long startNanos = context.nowNanos();
             ServerFacts facts = LimitedNode.readFacts(primary);

@@ -10,7 +10,8 @@ import java.util.EnumMap;
 import java.util.Map;
 
 /**
- * Computes lower bounds of the bytes that one server allocates for keys and elements, from its version, allocator and settings. Immutable.
+ * Computes lower bounds of the bytes that one Redis or Valkey server allocates for keys and elements, from its version, allocator and
+ * settings. The small numbers in the formulas are the header sizes of the server's C structures. Immutable.
  */
 final class MemoryLayout {
 
@@ -55,7 +56,9 @@ final class MemoryLayout {
     private final boolean compressesBitmaps;
     private final int elementSlotBytes;
     private final int keyEntryBytes;
+    /** The request size from which the server no longer allocates a spare buffer of the same size. */
     private final long maxDoubledRequestBytes;
+
     private final long maxIntsetEntries;
     private final Map<Family, PackingLimit> packingLimits = new EnumMap<>(Family.class);
 
@@ -99,6 +102,7 @@ final class MemoryLayout {
         return switch (allocator) {
             case JEMALLOC_8, JEMALLOC_16 -> {
                 int quantum = allocator == Allocator.JEMALLOC_16 && bytes > 8 ? 16 : 8;
+                // jemalloc has four size classes per doubling, at least one quantum apart.
                 yield roundUp(bytes, Math.max(quantum, Math.min(maxRoundingBytes, Long.highestOneBit(bytes - 1) / 4)));
             }
             case GLIBC -> Math.max(24, roundUp(bytes + 8, 16) - 8);
@@ -111,6 +115,7 @@ final class MemoryLayout {
         return (bytes + step - 1) / step * step;
     }
 
+    /** The allocation for an SDS (the server's string type), including its header and terminator. */
     private long sdsBytes(long length) {
         return allocationBytes(length + (length < 32 ? 2 : length < 256 ? 4 : 6));
     }
@@ -133,6 +138,7 @@ final class MemoryLayout {
 
     long stringBytes(StringSize value) {
         if (value.isInteger()) {
+            // Integers below 10,000 may be shared objects, which cost nothing.
             return hasDictEntries && sharesIntegers && value.length() <= 4 ? 0 : allocationBytes(OBJECT_BYTES);
         }
         if (!hasDictEntries && value.length() < 128) {
@@ -190,13 +196,20 @@ final class MemoryLayout {
                 };
     }
 
-    /** A large element has separate allocations, which may be rounded up by less. */
+    /**
+     * The size of an element whose parts share one allocation. A large element has separate allocations instead, so less rounding is
+     * assumed.
+     */
     private long mergedAllocationBytes(StringSize name, long moreBytes) {
         long bytes = name.length() + 2 + moreBytes;
         return bytes <= 64 ? allocationBytes(bytes) : Math.max(bytes, sdsBytes(name.length()));
     }
 
-    /** @param assumeDefaults whether a hidden setting counts as its default, instead of as unlimited */
+    /**
+     * Whether a collection is too large for a listpack or intset.
+     *
+     * @param assumeDefaults whether a setting that the server hides counts as its default, instead of as unlimited
+     */
     boolean isHashTable(Family family, long elements, long maxLength, boolean allIntegers, boolean assumeDefaults) {
         PackingLimit limit = packingLimits.get(family);
         if (limit == null) {

@@ -29,7 +29,7 @@ public final class TargetMemory {
 
     private static final int MAX_ROUNDS = 16;
 
-    /** The estimate is generous, so a round counts on this share of the free memory even if none seems to be left. */
+    /** Because the estimate is generous, a round may use this percentage of the free memory even if the estimate leaves none spare. */
     private static final int MIN_ROUND_PERCENT = 4;
 
     /** What a server allocates for the load itself: the buffers of its connections, and a latency histogram for each new command. */
@@ -55,7 +55,7 @@ public final class TargetMemory {
     /** The estimates for a group of files that share no key with any other files. */
     record FileGroup(Map<NodeAddress, MemoryEstimate> estimates, long sourceUsedBytes) {}
 
-    /** The bytes that a primary has free once the load has removed what it replaces. */
+    /** A primary's free memory after the load has deleted the keys that it replaces: an upper bound, and a cautious estimate. */
     private record FreeMemory(long maxBytes, long estimatedBytes) {
         FreeMemory minus(long bytes) {
             return new FreeMemory(maxBytes - bytes, estimatedBytes - bytes);
@@ -69,7 +69,7 @@ public final class TargetMemory {
     private final boolean keepsExistingKeys;
 
     /** Whether applications may use other keys of the target during the load. */
-    private final boolean sharesTarget;
+    private final boolean targetMayBeInUse;
 
     private final Map<NodeAddress, LimitedNode> limitedNodes = new HashMap<>();
     private final Map<Integer, FileGroup> groups = new ConcurrentSkipListMap<>();
@@ -82,7 +82,7 @@ public final class TargetMemory {
         this.allowsEviction = allowsEviction;
         this.ignoresMemory = ignoresMemory;
         this.keepsExistingKeys = context.options().existing == Existing.KEEP;
-        this.sharesTarget =
+        this.targetMayBeInUse =
                 keepsExistingKeys || (!context.selection().isAll() && context.options().existing != Existing.WIPE);
         for (TargetNode primary : primaries.all()) {
             ServerFacts facts = LimitedNode.readFacts(primary);
@@ -112,8 +112,11 @@ public final class TargetMemory {
     }
 
     /**
-     * @param knowsRemainingKeys false if keys that were counted as temporary may stay
-     * @throws OperatorNeededException if the data surely do not fit
+     * Makes the plan, and warns if the data may not fit.
+     *
+     * @param splitsValues whether a large collection may be built by several commands
+     * @param knowsRemainingKeys false if keys that the estimates count as temporary may in fact remain after the load
+     * @throws OperatorNeededException if the data certainly does not fit
      */
     public MemoryPlan plan(boolean splitsValues, boolean knowsRemainingKeys)
             throws RetryLaterException, InterruptedException {
@@ -132,7 +135,7 @@ public final class TargetMemory {
                     .mapToLong(MemoryEstimate::estimatedPeakBytes)
                     .sum();
             FreeMemory free = freeMemoryOf(node, facts, freed.getOrDefault(primary, 0L));
-            if (sharesTarget && !node.evictsExpiring() && !ignoresMemory) {
+            if (targetMayBeInUse && !node.evictsExpiring() && !ignoresMemory) {
                 long reserve = MemoryGuard.reserveBytesFor(facts.number("maxmemory"), free.estimatedBytes);
                 guardedNodes.put(
                         primary.address(),
@@ -140,7 +143,7 @@ public final class TargetMemory {
                 free = free.minus(reserve);
             }
             checkFit(node, facts, estimate, sumOfPeaks, free);
-            parallel &= (sharesTarget ? PARALLEL_SAFETY_FACTOR : 1) * sumOfPeaks <= free.estimatedBytes;
+            parallel &= (targetMayBeInUse ? PARALLEL_SAFETY_FACTOR : 1) * sumOfPeaks <= free.estimatedBytes;
             if (keepsExistingKeys) {
                 rounds = Math.max(rounds, roundsFor(estimate, sumOfPeaks, free));
             }
@@ -158,6 +161,7 @@ public final class TargetMemory {
                 .map(group -> group.estimates.getOrDefault(primary.address(), MemoryEstimate.NONE));
     }
 
+    /** Returns the number of rounds for which each round's temporary memory fits beside the final data. */
     private static int roundsFor(MemoryEstimate estimate, long sumOfPeaks, FreeMemory free) {
         long temporaryBytes = Math.max(0, sumOfPeaks - estimate.estimatedFinalBytes());
         long spareBytes = Math.max(
@@ -194,7 +198,7 @@ public final class TargetMemory {
         long clientBufferBytes = facts.number("mem_clients_normal");
         long used = LimitedNode.usedBytes(facts) - clientBufferBytes;
         // A flush that the operator has just made may still be freeing its memory.
-        boolean isFreeing = !sharesTarget && facts.number("lazyfree_pending_objects") > 0;
+        boolean isFreeing = !targetMayBeInUse && facts.number("lazyfree_pending_objects") > 0;
         long freed = node.evictsExpiring() || isFreeing ? used : Math.min(used, freedBytes);
         long backlog = Math.min(facts.number("mem_replication_backlog"), facts.number("repl_backlog_size"));
         long emptyServerBytes = facts.number("used_memory_startup") + backlog;
@@ -233,7 +237,7 @@ public final class TargetMemory {
         context.warnings().accept(text);
     }
 
-    /** About how many bytes each primary frees before the load; Long.MAX_VALUE for all. */
+    /** Estimates the bytes that each primary frees by deleting existing keys before the load; Long.MAX_VALUE stands for all of its data. */
     private Map<TargetNode, Long> estimateFreedBytes() throws RetryLaterException, InterruptedException {
         Map<TargetNode, Long> freed = new HashMap<>();
         boolean replaces = context.options().existing == Existing.REPLACE;

@@ -20,7 +20,9 @@ public final class CheckRetrier {
     static final Predicate<RetryLaterException> WHILE_LOADING_OR_BUSY =
             cause -> cause.code() == ErrorCode.LOADING || cause.code() == ErrorCode.BUSY;
 
-    /** All that a running copy waits for at its source, such as a shard without a primary. */
+    /**
+     * Retries every failure except authentication errors, as a running copy does for its source, for example while a shard has no primary.
+     */
     static final Predicate<RetryLaterException> UNLESS_AUTH_FAILED =
             cause -> cause.code() != ErrorCode.NOAUTH && cause.code() != ErrorCode.WRONGPASS;
 

@@ -48,7 +48,11 @@ final class ComparisonPermissions {
 
     private ComparisonPermissions() {}
 
-    /** The findings of the first primary that has some. */
+    /**
+     * Returns the findings of the first primary that has a problem, or a single OK finding.
+     *
+     * @param side "source" or "target"
+     */
     static List<Finding> check(String side, ServerAccess access) throws RetryLaterException, InterruptedException {
         for (NodeAddress node : access.primaries()) {
             try (ServerConnection probe = access.probe(node)) {
@@ -89,7 +93,7 @@ final class ComparisonPermissions {
             String server, ServerFacts.Permissions permissions, List<RespCommand> requiredCommands) {
         List<String> refused = new ArrayList<>(permissions.denied());
         refused.addAll(permissions.absent());
-        // Without MULTI and ACL DRYRUN nothing could be tried.
+        // A refused "multi" means that neither MULTI nor ACL DRYRUN was available, so no permission could be probed.
         if (refused.remove("multi")
                 || (refused.isEmpty() && !permissions.unknown().isEmpty())) {
             return List.of(Finding.unchecked(
@@ -101,6 +105,7 @@ final class ComparisonPermissions {
         }
         boolean fails = requiredCommands.stream()
                 .anyMatch(command -> refused.contains(command.name().toLowerCase(Locale.ROOT)));
+        // The last argument marks a mere warning as unchecked.
         return List.of(new Finding(
                 fails ? Weight.FAILS : Weight.WARNING,
                 "At " + server + " the comparison may not call " + String.join(", ", refused)

@@ -39,22 +39,33 @@ public record CopyMethod(Kind kind, String refusal) {
             "Each value in the target is one that the source had, and the target is equal once writes rest; but keys arrive in"
                     + " any order, and transactions not as one";
 
-    /** @param records the target's records of a copy from this source */
+    /**
+     * Chooses the method.
+     *
+     * @param requested the user's {@code --way} option
+     * @param support the result of probing PSYNC at the source
+     * @param isPsyncRenamed whether the user has given another name for the PSYNC command
+     * @param records the target's progress records of an earlier run of this copy; empty for a new copy
+     */
     static CopyMethod of(Way requested, PsyncSupport support, boolean isPsyncRenamed, List<ShardRecord> records) {
         boolean startedByPsync = records.stream().anyMatch(record -> !record.isKeywise());
         if (requested == Way.KEY_BY_KEY) {
             return new CopyMethod(startedByPsync ? Kind.KEYWISE_CHOSEN_TOO_LATE : Kind.KEYWISE_CHOSEN, "");
         }
-        Kind ifRefused = isPsyncRenamed
+        // A refusal falls back to a key-by-key copy, unless the user has named the PSYNC command, the copy was started
+        // by PSYNC, or the user demands PSYNC. Each of these three is an error.
+        Kind kindIfRefused = isPsyncRenamed
                 ? Kind.WRONG_PSYNC_NAME
                 : startedByPsync ? Kind.PSYNC_REVOKED : requested == Way.PSYNC ? Kind.PSYNC_REFUSED : Kind.KEYWISE;
         return switch (support.verdict()) {
             case SUPPORTED -> new CopyMethod(Kind.PSYNC, "");
+            // The probe was inconclusive, so try PSYNC, unless an earlier run was key by key and that fallback is
+            // still allowed. The text completes "The source refuses PSYNC (...)".
             case UNKNOWN, NOT_READY ->
-                records.isEmpty() || ifRefused != Kind.KEYWISE
+                records.isEmpty() || kindIfRefused != Kind.KEYWISE
                         ? new CopyMethod(Kind.PSYNC, "")
                         : new CopyMethod(Kind.KEYWISE, "it did so when this copy began");
-            case REFUSED -> new CopyMethod(ifRefused, support.reason());
+            case REFUSED -> new CopyMethod(kindIfRefused, support.reason());
         };
     }
 

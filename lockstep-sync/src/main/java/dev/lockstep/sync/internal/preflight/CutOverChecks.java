@@ -27,7 +27,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class CutOverChecks {
 
-    /** A server that replies with this has accepted the user's permissions and the WRITE option, and has not changed any pause. */
+    /**
+     * The probe sends CLIENT PAUSE with an invalid timeout. This error proves that the command and its WRITE option are allowed, without
+     * pausing anything.
+     */
     private static final Pattern BAD_TIMEOUT = Pattern.compile("(?i)timeout is not an integer");
 
     private static final String NO_PAUSE_ADVICE =
@@ -47,7 +50,7 @@ public final class CutOverChecks {
     /**
      * Whether each primary of the source accepts {@code CLIENT PAUSE WRITE}.
      *
-     * @throws OperatorNeededException if one is not ready to say
+     * @throws OperatorNeededException if a primary is temporarily unavailable
      */
     public boolean canPause() throws InterruptedException {
         try {
@@ -58,9 +61,11 @@ public final class CutOverChecks {
     }
 
     /**
+     * Checks that the source's writes can be paused, or can be shown to have stopped.
+     *
      * @param pauses whether the cut-over pauses writes; if not, the user stops them
      * @throws SyncException if the cut-over would fail
-     * @throws OperatorNeededException if a server is not ready to say
+     * @throws OperatorNeededException if a server is temporarily unavailable
      */
     public void requirePossible(boolean pauses) throws InterruptedException {
         try {
@@ -118,6 +123,7 @@ public final class CutOverChecks {
                     .obstacles().stream().findFirst().orElse(finding);
         }
         if (finding.weight() == Weight.FAILS) {
+            // Downgrade the failure to a warning; seen() is the finding's message.
             return new Finding(Weight.WARNING, "A cut-over would fail. " + finding.seen(), finding.advice());
         }
         return refusal == null
@@ -164,7 +170,8 @@ public final class CutOverChecks {
         try (ServerConnection probe = source.probe(node)) {
             if (probe.callOrError("CLIENT", "PAUSE", "none", "WRITE") instanceof Reply.Failure failure
                     && !BAD_TIMEOUT.matcher(failure.text()).find()) {
-                // Another product may reject the timeout in other words. A pause of no time shortens no other.
+                // Another product may word the error differently, so try a pause of 0 ms, which does not shorten an
+                // existing pause.
                 CommandProbe.requireSuccess(probe.callOrError("CLIENT", "PAUSE", "0", "WRITE"), node, "CLIENT PAUSE");
             }
         }

@@ -25,9 +25,9 @@ record DeploymentFacts(
     /**
      * The state of an earlier copy in the target.
      *
-     * @param exists whether the target holds one
-     * @param selection which keys that copy takes
-     * @param metadataKeyCount how many of its metadata keys a copy has left in slot 0
+     * @param exists whether the target has a record of such a copy
+     * @param selection the recorded text of that copy's key selection; null if there is none
+     * @param metadataKeyCount how many keys with Lockstep's own state a copy has left in slot 0
      */
     record StoredCopy(boolean exists, @Nullable String selection, long metadataKeyCount) {
         static final StoredCopy NONE = new StoredCopy(false, null, 0);

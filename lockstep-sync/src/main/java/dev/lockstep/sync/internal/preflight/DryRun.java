@@ -32,8 +32,11 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 
 /**
- * The dry run of a copy: runs the checks of a normal start, plus those that take too long for one, and reports all findings. It changes
- * nothing. Confined to one thread.
+ * The dry run of a copy: runs the checks of a normal start, plus those that would delay a start too much, and reports all findings. It
+ * changes nothing. Confined to one thread.
+ *
+ * <p>A copy works either by PSYNC or "keywise" (key by key, with DUMP and RESTORE). It stores its progress records and its lease, the lock
+ * that excludes other processes, in metadata keys in the target. Copies that share a target have names; a sole copy is unnamed.
  */
 public final class DryRun {
 
@@ -100,6 +103,7 @@ public final class DryRun {
         boolean hasRecordedLoss = false;
         for (NodeAddress node : target.primaries()) {
             try (ServerConnection probe = target.probe(node)) {
+                // The first primary owns slot 0, which has the copy's records and lease.
                 if (targets.isEmpty()) {
                     leaseHolder = probe.callOrError("GET", metadataKeys().leaseOwnerKey(options.member))
                             .string();
@@ -114,6 +118,7 @@ public final class DryRun {
                                 TARGET_SETTINGS));
             }
         }
+        // In bytes per second; -1 (not measured) for a key-by-key copy, which uses no replication backlog.
         long writeRate = method.isKeywise() ? -1 : measureWriteRate(primaries, sources);
         List<Finding> findings = new ArrayList<>(PreflightChecks.all(
                 new DeploymentFacts(sources, targets, target.isSharded(), storedCopy, leaseHolder, writeRate),
@@ -187,8 +192,8 @@ public final class DryRun {
         if (method.isKeywise()) {
             return KeywiseChecks.requiredCommands(ExpiryQuery.of(probe.facts().version()), source.isSharded());
         }
-        // The PSYNC probe has already tested these, which a server before 7.0 cannot dry-run. A renamed PSYNC has
-        // other permissions.
+        // Skip the commands that a successful PSYNC probe has already tested, since a server before 7.0 cannot dry-run
+        // them. Also skip PSYNC if it is renamed, as it then has other permissions.
         Set<String> tried = psyncSupport.verdict() == PsyncSupport.Verdict.SUPPORTED
                 ? Set.of("REPLCONF", "PSYNC")
                 : options.psyncName.isRenamed() ? Set.of("PSYNC") : Set.of();

@@ -67,7 +67,7 @@ final class HotKeyCheck {
 
     private HotKeyCheck() {}
 
-    /** @param selection as the source names the keys */
+    /** @param selection the selected keys, under their source names */
     static List<Finding> run(
             ServerAccess source, List<NodeAddress> primaries, ChangeDetection detection, KeySelection selection)
             throws RetryLaterException, InterruptedException {

@@ -27,14 +27,17 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The identity of a source or target, and the copies that are recorded in it, as read before a copy begins. Immutable.
+ * The identity of a source or target, and the state that copies into it have stored there, as read before a copy begins. Immutable.
  *
- * @param configuredAddress its seed addresses and primary name, as the user gave them
- * @param replicationIds the current and previous replication IDs of its primaries
- * @param storedRecord its record of the copy with the requested name
- * @param copies its records of all copies into it
- * @param registry its registry of named copies
- * @param refusal the error with which it refuses to show these records; null if it shows them
+ * <p>A deployment is the target of either one unnamed copy or several named ones. Each copy stores its state under its own key prefix,
+ * represented by {@link MetadataKeys}, which therefore also identifies the copy.
+ *
+ * @param configuredAddress the seed addresses and primary name, as the user gave them
+ * @param replicationIds the current and previous replication IDs of the primaries
+ * @param storedRecord the entry of {@code copies} that was requested in {@link #read}; empty if there is none
+ * @param copies the progress record of every copy into this deployment
+ * @param registry the list of named copies, which decides whether another copy may join them
+ * @param refusal the error message if the deployment refuses to show these records; otherwise null
  */
 public record InspectedDeployment(
         String configuredAddress,
@@ -54,7 +57,13 @@ public record InspectedDeployment(
                 != null;
     }
 
-    /** @param primaries their INFO; the topology may still have the replication ID that one had while it loaded its data */
+    /**
+     * Reads a deployment's identity and records.
+     *
+     * @param primaries fresh INFO of the primaries, since the cached topology may have an outdated replication ID from when a primary was
+     *     still loading
+     * @param metadataKeys identifies the copy whose record becomes {@code storedRecord}
+     */
     static InspectedDeployment read(ServerAccess access, List<ServerFacts> primaries, MetadataKeys metadataKeys)
             throws RetryLaterException, InterruptedException {
         Set<String> replicationIds = new HashSet<>();
@@ -65,6 +74,8 @@ public record InspectedDeployment(
                 .forEach(replicationIds::add);
         try (ServerConnection probe =
                 access.probe(ShardNodes.primary(access.shards().get(0)).address())) {
+            // The unnamed copy's hash also holds the registry. A named copy additionally reads the unnamed copy's
+            // lease (its lock), to learn whether such a copy is running.
             Reply records = readFromSlotZero(access, probe, "HGETALL", MetadataKeys.UNNAMED.recordsKey());
             CopyRegistry.Listing registry = CopyRegistry.Listing.of(
                     records,
@@ -78,12 +89,12 @@ public record InspectedDeployment(
                 Reply record = readFromSlotZero(access, probe, "HGETALL", keysOfCopy.recordsKey());
                 copies.put(keysOfCopy, CopyRecord.parse(record, keysOfCopy));
             }
-            String nodes = access.isSharded()
+            String clusterNodesText = access.isSharded()
                     ? Readiness.call(probe, RespCommand.of("CLUSTER", "NODES")).string()
                     : "";
             return new InspectedDeployment(
                     DeploymentIdentity.configuredAddress(access.deployment()),
-                    DeploymentIdentity.of(access, nodes == null ? "" : nodes),
+                    DeploymentIdentity.of(access, clusterNodesText == null ? "" : clusterNodesText),
                     replicationIds,
                     copies.getOrDefault(metadataKeys, CopyRecord.EMPTY),
                     copies,
@@ -124,12 +135,12 @@ public record InspectedDeployment(
     }
 
     /**
-     * Whether a copy came from this deployment: its replication ID is known here, or one of its servers remains. A copy that names no
-     * source counts too.
+     * Whether this deployment is the source of a recorded copy: the record has one of its replication IDs, or names one of its servers.
+     * Also true if the record names no source.
      */
     public boolean isSourceOf(CopyRecord copy) {
-        DeploymentIdentity from = copy.source();
-        return copy.hasAnyReplicationId(replicationIds) || from == null || from.isSame(identity);
+        DeploymentIdentity copySource = copy.source();
+        return copy.hasAnyReplicationId(replicationIds) || copySource == null || copySource.isSame(identity);
     }
 
     /** Checks a copy with this selection against the existing copies into this source and into its target. */
@@ -156,9 +167,9 @@ public record InspectedDeployment(
     }
 
     private static boolean formsLoop(CopyRecord copy, InspectedDeployment target, KeySelection selection) {
-        DeploymentIdentity from = copy.source();
-        boolean isFromTarget =
-                copy.hasAnyReplicationId(target.replicationIds()) || (from != null && from.isSame(target.identity()));
+        DeploymentIdentity copySource = copy.source();
+        boolean isFromTarget = copy.hasAnyReplicationId(target.replicationIds())
+                || (copySource != null && copySource.isSame(target.identity()));
 
         return isFromTarget && selection.mayShareKeys(CopyRecord.parseSelection(copy.selection()));
     }

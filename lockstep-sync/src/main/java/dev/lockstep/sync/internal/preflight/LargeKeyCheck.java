@@ -24,7 +24,7 @@ import java.util.List;
  */
 final class LargeKeyCheck {
 
-    /** For all nodes together. A page costs two round trips. */
+    /** The limit on SCAN pages over all nodes. A page costs two round trips. */
     private static final int MAX_PAGES = 200;
 
     private static final int MAX_REPORTED_KEYS = 10;
@@ -40,7 +40,7 @@ final class LargeKeyCheck {
         this.heapBytes = heapBytes;
     }
 
-    /** @param selection by the source's names */
+    /** @param selection the selected keys, under their source names */
     static List<Finding> find(ServerAccess source, List<ServerFacts> primaries, KeySelection selection, long heapBytes)
             throws RetryLaterException, InterruptedException {
         long maxBytes = ValueSizeLimit.maxBytes(heapBytes);

@@ -32,10 +32,10 @@ final class PreflightChecks {
     private static final long MAX_CLOCK_SKEW_MILLIS = 500;
     private static final long DEFAULT_MAX_BULK_BYTES = 512 * MIB;
 
-    /** By these sync ends the connections of a former process. Without them it needs WATCH. */
+    /** A copy uses these to close the connections of an earlier process. Without them it needs WATCH. */
     private static final List<String> KILL_COMMANDS = List.of("client|list", "client|kill");
 
-    /** Every release has these, and every copy sends them to its target. {@link TargetProbes} tries RESTORE. */
+    /** Every Redis version has these commands, and every copy sends them to its target. {@link TargetProbes} checks RESTORE. */
     private static final List<String> BASIC_COMMANDS =
             List.of("multi", "exec", "scan", "get", "set", "incr", "del", "dump", "hget", "hset", "hgetall");
 
@@ -139,6 +139,7 @@ final class PreflightChecks {
         checkPermissions(
                 "source", facts.sources(), keywise ? Set.of("memory") : RequiredCommands.optionalAtSource(), !keywise);
         Set<String> optional = new HashSet<>(KILL_COMMANDS);
+        // A named copy, which shares its target with other copies, always needs WATCH.
         if (!selection.metadataKeys().isNamed()) {
             optional.add("watch");
         }
@@ -175,10 +176,13 @@ final class PreflightChecks {
     }
 
     /**
-     * @param optional commands without which a copy can be made
-     * @param repairs whether those serve to repair single keys
+     * Reports the commands that one side's servers deny.
+     *
+     * @param optional the commands that a copy can do without
+     * @param warnsOfDeniedRepair whether to warn if an optional command is denied, because it is needed to copy single keys again
      */
-    private void checkPermissions(String side, List<ServerFacts> servers, Set<String> optional, boolean repairs) {
+    private void checkPermissions(
+            String side, List<ServerFacts> servers, Set<String> optional, boolean warnsOfDeniedRepair) {
         for (ServerFacts server : servers) {
             ServerFacts.Permissions permissions = server.permissions();
             String user = permissions.user() == null ? "its user" : "user '" + permissions.user() + "'";
@@ -187,7 +191,7 @@ final class PreflightChecks {
             deniedOptional.retainAll(optional);
             List<String> denied = new ArrayList<>(RequiredCommands.summarize(permissions.denied()));
             denied.removeAll(optional);
-            if (repairs && !deniedOptional.isEmpty()) {
+            if (warnsOfDeniedRepair && !deniedOptional.isEmpty()) {
                 warn(
                         messagePrefix + String.join(", ", deniedOptional)
                                 + ": a key that comes to differ cannot be read by itself, so sync makes a new full"
@@ -275,7 +279,7 @@ final class PreflightChecks {
             return;
         }
         List<String> refusals = RestoreEncoding.refusals(source, target).stream()
-                .map(stamp -> stamp.targetType().toString())
+                .map(encoding -> encoding.targetType().toString())
                 .collect(Collectors.toCollection(ArrayList::new));
         if (source.supports(RdbFormat.REDIS_8_6) && !target.supports(RdbFormat.REDIS_8_6)) {
             refusals.add("a stream whose producers use IDMP");
@@ -296,17 +300,23 @@ final class PreflightChecks {
     }
 
     private void checkDatabases() {
-        Set<Integer> used = new TreeSet<>();
-        facts.sources().forEach(server -> used.addAll(server.keysByDatabase().keySet()));
-        used.removeIf(database -> !selection.hasSourceDatabase(database));
-        long available = facts.isTargetSharded() ? 1 : facts.targets().get(0).setting("databases", 16);
-        used.removeIf(database -> selection.mapping().targetDatabase(database) < available);
-        if (used.isEmpty()) {
+        Set<Integer> sourceDatabases = new TreeSet<>();
+        facts.sources()
+                .forEach(
+                        server -> sourceDatabases.addAll(server.keysByDatabase().keySet()));
+        // Keep only the selected databases that would map to a database that the target lacks.
+        sourceDatabases.removeIf(database -> !selection.hasSourceDatabase(database));
+        long targetDatabaseCount =
+                facts.isTargetSharded() ? 1 : facts.targets().get(0).setting("databases", 16);
+        sourceDatabases.removeIf(database -> selection.mapping().targetDatabase(database) < targetDatabaseCount);
+        if (sourceDatabases.isEmpty()) {
             return;
         }
         String message = "The source has keys in database "
-                + used.stream().map(String::valueOf).collect(Collectors.joining(", ")) + ", and "
-                + (facts.isTargetSharded() ? "a Redis Cluster has database 0 only" : "the target has " + available);
+                + sourceDatabases.stream().map(String::valueOf).collect(Collectors.joining(", ")) + ", and "
+                + (facts.isTargetSharded()
+                        ? "a Redis Cluster has database 0 only"
+                        : "the target has " + targetDatabaseCount);
         String advice = facts.isTargetSharded()
                 ? "Choose database 0 (--databases 0), map the others to it (--map-database), or copy to a target that is no cluster"
                 : "Set databases in the target's configuration to more, or choose some (--databases)";

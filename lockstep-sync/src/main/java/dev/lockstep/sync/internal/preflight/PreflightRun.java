@@ -33,8 +33,8 @@ import org.slf4j.LoggerFactory;
 
 /** The checks before every copy. They change nothing, and {@link DryRun} makes each of them too. Confined to one thread. */
 public final class PreflightRun {
-    /* A check that could not be run has not passed, so it is retried. It waits for the source whatever the cause, as a running copy does.
-     * It waits for the target only while that replies LOADING or BUSY; otherwise the start fails, and may be tried again. */
+    /* A check that could not be run has not passed, so it is retried. The source is retried after any failure but an authentication error,
+     * as in a running copy. The target is retried only while it replies LOADING or BUSY; otherwise the start fails, and may be tried again. */
 
     private static final Logger LOG = LoggerFactory.getLogger(PreflightRun.class);
 
@@ -99,6 +99,7 @@ public final class PreflightRun {
         CopyMethod method = chooseMethod(psyncSupport, CopyRecord.EMPTY);
         Finding blocker = method.blockingFinding(metadataKeys());
         throwOrWarn(blocker == null ? List.of() : List.of(blocker));
+        // The fatal checks need no stored copy, lease holder (null) or write rate (-1).
         throwOrWarn(PreflightChecks.fatal(
                 new DeploymentFacts(sources, targets, target.isSharded(), DeploymentFacts.StoredCopy.NONE, null, -1),
                 options.selection));
@@ -198,7 +199,7 @@ public final class PreflightRun {
         return List.of(new Finding(Weight.OK, "No two keys of the source become one", ""));
     }
 
-    /** Finds that a cut-over has handed the target to the application. */
+    /** Reports a failure if the target has a marker showing that a cut-over has already handed it to the application. */
     List<Finding> checkCutOverMarks() throws RetryLaterException, InterruptedException {
         try (ServerConnection probe = target.probe(target.primaries().get(0))) {
             String rejection = CutOverMark.rejectionReason(CutOverMark.read(probe), options);

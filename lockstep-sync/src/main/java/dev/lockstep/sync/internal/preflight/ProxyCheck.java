@@ -12,16 +12,16 @@ import java.time.Duration;
 /** Distinguishes a proxy that forwards only data commands from a server that is unreachable or requires TLS. */
 final class ProxyCheck {
 
-    /** The user has waited for the whole timeout already. */
+    /** Short, because the user has already waited for the full timeout of the first attempt. */
     private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
     private ProxyCheck() {}
 
     /**
-     * Connects as the Lockstep client does, which works through such a proxy.
+     * After a copy has failed to connect, tries again as the Lockstep client would, which works without INFO and so through such a proxy.
      *
-     * @param failure of the attempt to connect as a copy does
-     * @throws SyncException if that succeeds
+     * @param failure the failure of the copy's attempt
+     * @throws SyncException if the address turns out to be such a proxy
      */
     static void refuseIfProxy(Deployment deployment, NetworkThreads threads, String side, TopologyException failure) {
         if (deployment.mode() != Deployment.Mode.STANDALONE
@@ -39,7 +39,7 @@ final class ProxyCheck {
                         + " server. Give the address of the server or the cluster behind it");
             }
         } catch (TopologyException e) {
-            // It is no such proxy, and the first failure says more.
+            // It is not such a proxy, so the caller reports the original failure.
         }
     }
 }

@@ -27,7 +27,7 @@ final class ServerInspection {
 
     private final ServerConnection server;
 
-    /** @param server the connection, which is of no further use after {@link #facts} */
+    /** @param server the connection, which may be left inside a transaction by {@link #facts} and must not be reused */
     ServerInspection(ServerConnection server) {
         this.server = server;
     }
@@ -76,8 +76,10 @@ final class ServerInspection {
     }
 
     /**
-     * Uses {@code ACL DRYRUN} where the server has it, else queues the commands in a transaction and discards that. If the user may
-     * not call DISCARD, the transaction lasts until the connection closes, so this must be the last question.
+     * Finds which commands the user is denied, which the server lacks (absent), and which cannot be probed (unknown).
+     *
+     * <p>It uses {@code ACL DRYRUN} if available, and otherwise queues the commands in a transaction and discards it. If the user may not
+     * call DISCARD, the transaction lasts until the connection closes, so this must be the connection's last use.
      */
     ServerFacts.Permissions probePermissions(List<RespCommand> needed)
             throws RetryLaterException, InterruptedException {
@@ -88,6 +90,7 @@ final class ServerInspection {
         boolean keysDenied = false;
         boolean hasDryRun = user != null && !(dryRun(user, RespCommand.of("PING")) instanceof Reply.Failure);
         if (!hasDryRun && !(server.callOrError("MULTI") instanceof Reply.Status)) {
+            // Nothing can be probed, so only MULTI is reported as denied.
             return new ServerFacts.Permissions(user, false, List.of("multi"), List.of(), List.of());
         }
         for (RespCommand command : needed) {
@@ -124,7 +127,10 @@ final class ServerInspection {
                 unknown.stream().distinct().toList());
     }
 
-    /** A node of a cluster checks a queued command's slots after its name and the user's rights. */
+    /**
+     * Whether the error is about slots. That means the command is permitted, since a cluster node checks slots after the name and the
+     * permissions.
+     */
     private static boolean isSlotError(Reply.Failure failure) {
         return failure.code().isRedirect() || failure.text().startsWith("CROSSSLOT");
     }

@@ -27,7 +27,7 @@ final class TargetProbes {
 
     private TargetProbes() {}
 
-    /** A copy keeps a checkpoint in each slot. */
+    /** Checks that every slot of the target has an owner, because a copy stores a checkpoint (its stream offset) in each slot. */
     static List<Finding> checkAllSlotsServed(ServerAccess target) {
         List<SlotRange> unserved = target.isSharded() ? target.topology().uncovered() : List.of();
         return unserved.isEmpty()
@@ -69,7 +69,7 @@ final class TargetProbes {
         return List.of();
     }
 
-    /** Reports nothing for a missing permission, which the permission check covers. */
+    /** Checks that the target executes RESTORE. A missing permission is not reported here, since the permission check covers it. */
     static List<Finding> checkRestore(ServerAccess target, MetadataKeys metadataKeys) throws InterruptedException {
         try {
             NodeAddress node = target.primaries().get(0);

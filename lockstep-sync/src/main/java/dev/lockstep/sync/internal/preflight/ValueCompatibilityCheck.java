@@ -31,7 +31,7 @@ import java.util.function.Function;
 /** Finds values of the source that the target cannot hold: converts a bounded number of them as the copy would. Confined to one thread. */
 final class ValueCompatibilityCheck {
 
-    /** For all nodes together. A page costs four round trips, unless its values are large. */
+    /** The limit on SCAN pages over all nodes. A page costs four round trips, unless its values are large. */
     private static final int MAX_PAGES = 100;
 
     /** DUMP holds up the source's clients for a time that grows with the value. */
@@ -85,12 +85,13 @@ final class ValueCompatibilityCheck {
         for (NodeAddress node : sources) {
             try (ServerConnection probe = from.probe(node)) {
                 RdbFormat source = new ServerInspection(probe).format();
-                FormatGap gap = source == null ? null : FormatGap.between(source, targetFormat);
-                if (gap != null && gap.lacksFunctions()) {
+                FormatGap formatGap = source == null ? null : FormatGap.between(source, targetFormat);
+                if (formatGap != null && formatGap.lacksFunctions()) {
                     libraries = Math.max(libraries, new ServerInspection(probe).libraryCount());
                 }
-                if (gap != null && (gap.lacksTypes() || !gap.losses().isEmpty())) {
-                    check.scanNode(probe, gap);
+                if (formatGap != null
+                        && (formatGap.lacksTypes() || !formatGap.losses().isEmpty())) {
+                    check.scanNode(probe, formatGap);
                     anyScanned = true;
                 }
             }
@@ -106,13 +107,14 @@ final class ValueCompatibilityCheck {
         return findings;
     }
 
-    private void scanNode(ServerConnection node, FormatGap gap) throws RetryLaterException, InterruptedException {
+    /** @param formatGap the types and features that the source's RDB format has and the target's lacks */
+    private void scanNode(ServerConnection node, FormatGap formatGap) throws RetryLaterException, InterruptedException {
         pagesLeft = Math.max(1, MAX_PAGES / nodeCount);
         bytesLeft = MAX_TOTAL_BYTES / nodeCount;
         try {
             for (Keyspace keyspace : node.keyspace()) {
                 if (selection.hasDatabase(keyspace.database())) {
-                    scanDatabase(node, keyspace, gap);
+                    scanDatabase(node, keyspace, formatGap);
                 }
             }
         } catch (OperatorNeededException e) {
@@ -120,19 +122,20 @@ final class ValueCompatibilityCheck {
         }
     }
 
-    private void scanDatabase(ServerConnection node, Keyspace keyspace, FormatGap gap)
+    private void scanDatabase(ServerConnection node, Keyspace keyspace, FormatGap formatGap)
             throws RetryLaterException, InterruptedException {
         int database = keyspace.database();
         boolean checksHashes =
-                keyspace.withExpiringFields() != 0 && gap.losses().contains(Loss.FIELD_EXPIRY);
-        boolean checksSets = gap.losses().contains(Loss.MEMBER_EXPIRY);
-        boolean checksStreams =
-                gap.losses().contains(Loss.DUPLICATE_IDS) || gap.losses().contains(Loss.RELEASED_ENTRIES);
-        if (!checksHashes && !checksSets && !checksStreams && !gap.lacksTypes()) {
+                keyspace.withExpiringFields() != 0 && formatGap.losses().contains(Loss.FIELD_EXPIRY);
+        boolean checksSets = formatGap.losses().contains(Loss.MEMBER_EXPIRY);
+        boolean checksStreams = formatGap.losses().contains(Loss.DUPLICATE_IDS)
+                || formatGap.losses().contains(Loss.RELEASED_ENTRIES);
+        if (!checksHashes && !checksSets && !checksStreams && !formatGap.lacksTypes()) {
             return;
         }
         keysWithExpiringFields += checksHashes ? Math.max(0, keyspace.withExpiringFields()) : 0;
         totalKeys += keyspace.keys();
+        // For each built-in type, whether its values may use a feature that the target lacks, and so must be dumped.
         Map<String, Boolean> mayLoseParts = Map.of(
                 "string",
                 false,
@@ -165,9 +168,9 @@ final class ValueCompatibilityCheck {
                 if (!passesByType(DatabaseKey.of(database, names.get(i)), type)) {
                     continue;
                 }
-                // The name of a module's type has nine characters. Such a value may hide its size, and is never
-                // rewritten.
-                if (mayLoseParts.getOrDefault(type, gap.lacksTypes() && type.length() != MODULE_TYPE_LENGTH)) {
+                // Any other type is dumped if the target lacks some types, except a module's type (whose name has nine
+                // characters): its size may be unknown, and it is never converted.
+                if (mayLoseParts.getOrDefault(type, formatGap.lacksTypes() && type.length() != MODULE_TYPE_LENGTH)) {
                     candidates.add(names.get(i));
                 }
             }
@@ -267,7 +270,7 @@ final class ValueCompatibilityCheck {
         if ((isIncomplete || skippedKeys > 0 || !scanErrors.isEmpty())
                 && keysWithExpiringFields > 0
                 && !allowedLosses.contains(Loss.FIELD_EXPIRY)) {
-            // The count includes the keys that a pattern leaves out, and at some servers the sets.
+            // The count may be too high: it includes excluded keys, and on some servers sets with expiring members.
             boolean isCertain = selection.filter().isAll() && !allowedLosses.contains(Loss.MEMBER_EXPIRY);
             findings.add(new Finding(
                     isCertain ? Weight.FAILS : Weight.WARNING,

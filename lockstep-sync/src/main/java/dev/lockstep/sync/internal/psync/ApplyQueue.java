@@ -43,7 +43,7 @@ final class ApplyQueue<N> {
         final List<TargetCommand> commands;
         final int bytes;
 
-        /** The next one of its slot. */
+        /** The next part in the same slot's queue. */
         @Nullable
         Part next;
 
@@ -86,7 +86,10 @@ final class ApplyQueue<N> {
         }
     }
 
-    /** The commands that one slot commits together, with {@code endOffset} as their checkpoint. */
+    /**
+     * The commands that one slot commits together, with {@code endOffset} as their checkpoint. {@code parts} is the number of queue entries
+     * that they came from.
+     */
     record Transaction(int slot, List<TargetCommand> commands, long endOffset, int parts) {}
 
     /** By slot, in pages, since a shard writes to few of the slots. */
@@ -120,7 +123,7 @@ final class ApplyQueue<N> {
 
     /** Sets a slot's checkpoint as read from the target. Call it before the first unit. */
     void restoreCheckpoint(int slot, long offset) {
-        if (offset > appliedOffset) { // no unit that is still to come ends before
+        if (offset > appliedOffset) { // a lower checkpoint would not skip any future unit
             newQueue(slot, offset);
             restoredCheckpoints.add(offset);
             maxRestoredCheckpoint = Math.max(maxRestoredCheckpoint, offset);
@@ -142,9 +145,9 @@ final class ApplyQueue<N> {
     }
 
     /** Whether an earlier session has left a checkpoint inside this unit, which shows that it applied the unit in steps. */
-    boolean hasStepWithin(long from, long to) {
-        Long next = mayHaveApplied(from) ? restoredCheckpoints.higher(from) : null;
-        return next != null && next < to;
+    boolean hasStepWithin(long startOffset, long endOffset) {
+        Long next = mayHaveApplied(startOffset) ? restoredCheckpoints.higher(startOffset) : null;
+        return next != null && next < endOffset;
     }
 
     /** Whether an earlier session has brought any slot as far as this offset. */
@@ -159,20 +162,20 @@ final class ApplyQueue<N> {
     }
 
     /**
-     * Takes the next unit.
+     * Queues the next unit.
      *
-     * @param endOffset its end, beyond that of all before it
-     * @param bySlot its commands; none if it changes nothing
+     * @param endOffset the unit's end offset, higher than that of all earlier units
+     * @param bySlot the unit's commands by target slot; empty if it changes nothing
      */
     void add(long endOffset, Map<Integer, List<TargetCommand>> bySlot) {
         add(new PendingUnit(endOffset, true), bySlot);
     }
 
     /**
-     * Adds one step of a unit that has several. The stream cannot resume within a unit, so the applied offset does not stop there. The
-     * caller must add the unit's end too.
+     * Queues one step of a unit that is applied in several steps, such as a cross-slot command. The stream cannot resume within a unit, so
+     * a step does not advance the applied offset. The caller must add the unit's end too.
      *
-     * @param endOffset an offset within the unit, beyond all earlier ones
+     * @param endOffset an offset within the unit, higher than all earlier ones
      */
     void addStep(long endOffset, Map<Integer, List<TargetCommand>> bySlot) {
         add(new PendingUnit(endOffset, false), bySlot);
@@ -252,7 +255,7 @@ final class ApplyQueue<N> {
         for (int i = 0; i < transaction.parts(); i++) {
             Part part = Objects.requireNonNull(queue.first);
             queue.first = part.next;
-            part.next = null; // or a part in the old generation would keep all later ones alive
+            part.next = null; // or a dead part in the GC's old generation would keep later ones alive
             part.unit.uncommittedParts--;
             bytes -= part.bytes;
         }

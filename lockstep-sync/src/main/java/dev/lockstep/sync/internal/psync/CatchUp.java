@@ -28,13 +28,20 @@ import org.slf4j.LoggerFactory;
 /**
  * Brings the copy of one source shard from lagging to live, by running the steps that {@link LiveDecision} chooses. Confined to one thread.
  *
- * <p>While a copy lags, it adds a long grace period to expiry times, so that the target does not expire keys that the source has renewed.
- * Once it has caught up, this class restores the true times. Keys that may have expired too early become suspect, and are copied again.
+ * <p>While a copy lags (stage DELAYING), it adds a long <em>grace</em> period to expiry times, so that the target does not expire keys that
+ * the source has renewed. Once it has caught up, this class restores the true times, page by page (RESTORING). Keys that may have expired
+ * too early become <em>suspect</em>, and are copied again (REPAIRING). The copy is then LIVE until it lags again.
+ *
+ * <p>The stage exists only in memory. The target stores a coarser phase: CATCH_UP after a full copy, BEHIND if some keys may have grace, or
+ * LIVE.
  */
 final class CatchUp implements StreamApplier.Inspector {
     private static final Logger LOG = LoggerFactory.getLogger(CatchUp.class);
     private static final long SOURCE_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
-    /** A longer check would make every new expiring key suspect, for as long as a large target is scanned. */
+    /**
+     * How long early-expiry detection continues during RESTORING. Without a limit, every new expiring key would become suspect throughout
+     * the scan of a large target.
+     */
     private static final long CHECK_WHILE_RESTORING_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     /** Work that is done page by page, so that the stream's new expiry times need not wait for its end. */
@@ -51,18 +58,23 @@ final class CatchUp implements StreamApplier.Inspector {
     private final CopySession session;
     private final Generation generation;
     private final CopyContext context;
-    /** The source's offset when it was last asked, which was after the copy fell behind. */
+    /** The offset to reach: the source's offset at the last poll. Long.MAX_VALUE if none is known since the copy fell behind. */
     private long goalOffset = Long.MAX_VALUE;
 
     private long nextSourcePollNanos;
     private long restoreStartNanos;
-    /** The keys that may have got the grace of another key since the last page. The pages may have passed them. */
+    /**
+     * The keys used by RENAME, COPY or MOVE since the last page. They may have inherited a time with grace after the restore task passed
+     * them.
+     */
     private final Set<DatabaseKey> renamedKeys = new HashSet<>();
 
-    private @Nullable EarlyExpiryDetector possiblyExpired;
+    /** Null while detection is off: after a full copy, and once the true times are restored. */
+    private @Nullable EarlyExpiryDetector earlyExpiryDetector;
+
     private @Nullable PagedTask restoreTask;
     private Stage stage = Stage.DELAYING;
-    /** Whether keys that {@code possiblyExpired} does not list may have grace. */
+    /** Whether keys that {@code earlyExpiryDetector} does not list may have grace. */
     private boolean othersHaveGrace;
 
     CatchUp(
@@ -90,7 +102,7 @@ final class CatchUp implements StreamApplier.Inspector {
 
     private void fallBehind(boolean nothingHasGrace) {
         planner.delayExpiry(true);
-        possiblyExpired = new EarlyExpiryDetector(session.primaries(), suspectKeys, context, nothingHasGrace);
+        earlyExpiryDetector = new EarlyExpiryDetector(session.primaries(), suspectKeys, context, nothingHasGrace);
         transitionTo(Stage.DELAYING);
         restoreTask = null;
         goalOffset = Long.MAX_VALUE;
@@ -103,14 +115,14 @@ final class CatchUp implements StreamApplier.Inspector {
         if (stage == Stage.RESTORING) {
             units.forEach(this::recordRenamedKeys);
         }
-        EarlyExpiryDetector checker = possiblyExpired;
-        if (checker == null || units.stream().allMatch(ReplicationUnit::isEmpty)) {
+        EarlyExpiryDetector detector = earlyExpiryDetector;
+        if (detector == null || units.stream().allMatch(ReplicationUnit::isEmpty)) {
             return;
         }
         if (recordWriter.phase() == ShardRecord.Phase.LIVE) {
             recordWriter.writePhase(ShardRecord.Phase.BEHIND); // before any time is written with grace
         }
-        checker.check(units, planner.delaysExpiry());
+        detector.check(units, planner.delaysExpiry());
     }
 
     private void recordRenamedKeys(ReplicationUnit unit) {
@@ -122,7 +134,7 @@ final class CatchUp implements StreamApplier.Inspector {
                 for (int keyIndex : command.keyPositions().indexesOrEmpty(args)) {
                     DatabaseKey key =
                             DatabaseKey.of(otherDatabase < 0 ? unit.database(i) : otherDatabase, args.bytes(keyIndex));
-                    if (context.selection().selectsUserKey(key) && key.database() < context.databases()) {
+                    if (context.selection().selectsUserKey(key) && key.database() < context.databaseCount()) {
                         renamedKeys.add(key);
                     }
                 }
@@ -131,15 +143,16 @@ final class CatchUp implements StreamApplier.Inspector {
     }
 
     /** Takes the next step, and restores one page of expiry times if that is due. */
-    void advance(StreamApplier copy, LiveDecision.StreamStatus stream)
+    void advance(StreamApplier applier, LiveDecision.StreamStatus stream)
             throws RetryLaterException, InterruptedException {
-        Step step = LiveDecision.next(stage, stream, hasReachedSource(copy));
+        Step step = LiveDecision.next(stage, stream, hasReachedSource(applier));
         if (step == Step.ASK_SOURCE) {
             pollSourceOffset();
-            step = LiveDecision.next(stage, stream, hasReachedSource(copy));
+            step = LiveDecision.next(stage, stream, hasReachedSource(applier));
         }
         if (step == Step.FALL_BEHIND) {
-            copy.drain(); // the commands that were planned with true times go first
+            applier.drain(); // the commands that were planned with true times go first
+            // In the stages that allow repairs, no key has grace.
             fallBehind(LiveDecision.mayRepair(stage));
         } else if (step == Step.RESTORE_TIMES) {
             planner.delayExpiry(false);
@@ -148,14 +161,14 @@ final class CatchUp implements StreamApplier.Inspector {
             restoreStartNanos = context.nowNanos();
         }
         if (restoreTask != null) {
-            copy.drain();
+            applier.drain();
             boolean hasMore = restoreTask.runNextPage();
             for (GraceRemoval removal = newGraceRemoval(renamedKeys); removal.runNextPage(); ) {
-                // no further unit may come in between
+                // finish all pages before any more of the stream is applied
             }
             renamedKeys.clear();
             if (!hasMore || context.nowNanos() - restoreStartNanos > CHECK_WHILE_RESTORING_NANOS) {
-                possiblyExpired = null;
+                earlyExpiryDetector = null;
             }
             if (!hasMore) {
                 restoreTask = null;
@@ -174,13 +187,13 @@ final class CatchUp implements StreamApplier.Inspector {
         restoreTask = null;
     }
 
-    private boolean hasReachedSource(StreamApplier copy) {
-        return possiblyExpired == null || copy.enqueuedOffset() >= goalOffset;
+    private boolean hasReachedSource(StreamApplier applier) {
+        return earlyExpiryDetector == null || applier.enqueuedOffset() >= goalOffset;
     }
 
     private void pollSourceOffset() throws InterruptedException {
         if (context.nowNanos() - nextSourcePollNanos >= 0) {
-            // The copy needs the time to reach one offset before it asks for the next.
+            // Leave the copy time to reach this offset before the next poll raises the goal.
             nextSourcePollNanos = context.nowNanos()
                     + SOURCE_POLL_NANOS
                     + TimeUnit.MILLISECONDS.toNanos(session.latencies().allowanceMillis());
@@ -194,9 +207,13 @@ final class CatchUp implements StreamApplier.Inspector {
         }
     }
 
+    /**
+     * Returns the cheapest task that removes all grace: over the keys known to have grace, else over the list of all expiring keys, else a
+     * scan of the target. The first does not suffice if the late-write detector needs to see every expiry time.
+     */
     private PagedTask newRestoreTask() throws RetryLaterException, InterruptedException {
         Collection<DatabaseKey> withGrace =
-                possiblyExpired == null || othersHaveGrace ? null : possiblyExpired.keysWithGrace();
+                earlyExpiryDetector == null || othersHaveGrace ? null : earlyExpiryDetector.keysWithGrace();
         if (withGrace == null && recordWriter.phase() != ShardRecord.Phase.BEHIND) {
             recordWriter.writePhase(ShardRecord.Phase.BEHIND);
         }
@@ -219,7 +236,7 @@ final class CatchUp implements StreamApplier.Inspector {
         return session.sweep().expiryScan(this::restoredExpiryMillis)::scanNextPage;
     }
 
-    /** The keys that the copy has listed since its snapshot, or those of a scan if that list is given up before its end. */
+    /** Works through the list of expiring keys, and falls back to a scan of the target if that list is discarded meanwhile. */
     private final class ListedKeysTask implements PagedTask {
         private final GraceRemoval listed =
                 new GraceRemoval(session.primaries(), expiringKeys.keys(), CatchUp.this::restoredExpiryMillis);

@@ -63,8 +63,8 @@ final class ChangedKeyReporter {
                 report(other < 0 ? database : other, args.bytes(2));
             }
             default -> {
-                // All keys, not only the destination: a key too many costs one comparison, a key too few a wrong
-                // verdict.
+                // Report all keys, not only the destination. An extra key only costs the listener one comparison, but
+                // a missed key could make its result wrong.
                 for (int keyIndex : command.keyPositions().indexesIn(args)) {
                     report(database, args.bytes(keyIndex));
                 }

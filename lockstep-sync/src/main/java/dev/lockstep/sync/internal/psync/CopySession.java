@@ -81,13 +81,17 @@ record CopySession(
         try {
             primary = reader.process();
         } catch (RetryLaterException | OperatorNeededException unreachable) {
-            // The stream may come from a replica while the primary is down. Without the run id, the guard counts the
-            // keys whenever the source has a new replication ID.
+            // The stream may come from a replica while the primary is down. The guard then has no run ID, and checks
+            // for data loss whenever the source has a new replication ID.
         }
         lossGuard().arm(reader.deployment(), Map.of(shardNumber, primary));
     }
 
-    /** What to throw if the spool cannot be read. A lost source may have caused that, and then a retry helps. */
+    /**
+     * Returns the exception to throw if the spool cannot be read.
+     *
+     * @throws RetryLaterException if the generation has been replaced, which explains the failure and allows a retry
+     */
     OperatorNeededException spoolReadFailure(Generation generation, IOException cause) throws RetryLaterException {
         source.requireCurrent(generation);
         return unusableSpool(shardNumber, cause);
@@ -113,9 +117,10 @@ record CopySession(
     }
 
     /**
-     * Checks that the connections and the source still work, and that this process still owns the target.
+     * Checks that the connections and the source still work, that this process still owns the target, and that the target has neither
+     * evicted keys nor lost its canaries (markers that reveal data loss).
      *
-     * @param generation the one that is being copied; null if that is not known yet
+     * @param generation the generation being copied; null if that is not known yet
      */
     void checkHealth(@Nullable Generation generation) throws RetryLaterException {
         context.lease().throwIfLost();

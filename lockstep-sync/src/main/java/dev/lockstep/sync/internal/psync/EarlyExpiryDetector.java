@@ -42,18 +42,20 @@ import org.jspecify.annotations.Nullable;
  * again. Confined to one thread.
  */
 final class EarlyExpiryDetector {
-    /* While a copy lags, expiry times are extended by a long grace period. But an older key has its true time, and may expire in the target
-     * although the source has renewed it. So each key is looked up in the target when the stream first uses it. An existing key gets grace.
-     * A missing key may be new, so that this very command creates it. Or it has expired in the target. A command such as RPUSH then starts
-     * a new key there, although it adds to the old one at the source. That does no harm unless the source renews the key: otherwise the key
-     * expires at the source too, and the stream deletes it. So a missing key becomes suspect only once the source renews it, or computes
-     * another key from it. A key that a command replaces as a whole equals the source's.
+    /* While a copy lags, it extends the expiry times that it writes by a long grace period. But a key written earlier has its true time,
+     * and may expire in the target although the source has renewed it. So each key is looked up in the target when the stream first uses
+     * it. If it is present, it gets grace.
      *
-     * All this happens before the units (commands or transactions) are applied, so the suspect keys are stored before any crash can lose
+     * If it is missing, it is either new or has expired in the target. In the second case, a command such as RPUSH creates a new key in the
+     * target, but appends to the old key at the source. That is harmless as long as the key then expires at the source too, because the
+     * stream deletes it. So a missing key becomes suspect only when the source renews it, or computes another key from it. A key that a
+     * command overwrites as a whole is correct again, and counts as present.
+     *
+     * All this happens before the units (commands or transactions) are applied, so the suspect keys are stored before a crash can lose
      * them.
      *
-     * Memory is bounded. A present key may be forgotten: it is looked up again, and at worst counts as missing. A missing key may not,
-     * since the target has it once a command has created it. So with too many, all keys but the present ones count as missing. */
+     * Memory is bounded. A present key can be forgotten: it is looked up again, and at worst counts as missing. A missing key cannot, since
+     * a second lookup could find the recreated key. So if there are too many, every key not known to be present counts as missing. */
 
     /** With more keys, a scan of all keys restores the true times. */
     private static final int MAX_KEYS_WITH_GRACE = 100_000;
@@ -63,7 +65,7 @@ final class EarlyExpiryDetector {
     private final TargetNodes primaries;
     private final SuspectKeys suspectKeys;
     private final KeySelection selection;
-    private final TargetCapabilities shape;
+    private final TargetCapabilities targetCapabilities;
     private final CopyContext context;
     private KeyHashSet present;
 
@@ -81,7 +83,7 @@ final class EarlyExpiryDetector {
         this.primaries = primaries;
         this.suspectKeys = suspectKeys;
         this.selection = context.selection();
-        this.shape = context.shape();
+        this.targetCapabilities = context.targetCapabilities();
         this.context = context;
         this.present = context.newKeySet();
         this.missing = context.newKeySet();
@@ -100,6 +102,7 @@ final class EarlyExpiryDetector {
             for (int i = 0; i < unit.commandCount(); i++) {
                 RespCommand args = selectedPart(unit, i);
                 ReplicatedCommand command = args == null ? null : ReplicatedCommand.of(args);
+                // replicatedAs() is non-null for a command that servers replicate in another form.
                 if (args != null && command != null && command.replicatedAs() == null) {
                     track(command, args, unit.database(i));
                 }
@@ -237,7 +240,8 @@ final class EarlyExpiryDetector {
             case FLUSHDB -> flushedDatabases.add(database);
             case SFLUSH -> {
                 // A malformed one stops the copy later.
-                if (EffectDecision.of(args, database, shape, 0) instanceof CommandEffect.FlushSlots flush) {
+                if (EffectDecision.of(args, database, targetCapabilities, 0)
+                        instanceof CommandEffect.FlushSlots flush) {
                     flushedSlots.or(SlotRange.toSet(flush.slots()));
                 }
             }
@@ -359,8 +363,8 @@ final class EarlyExpiryDetector {
     }
 
     /** The part of a command that concerns the selected keys; null if there is none. */
-    private @Nullable RespCommand selectedPart(ReplicationUnit unit, int command) {
-        return CommandFilter.filter(unit.command(command), unit.database(command), selection)
+    private @Nullable RespCommand selectedPart(ReplicationUnit unit, int commandIndex) {
+        return CommandFilter.filter(unit.command(commandIndex), unit.database(commandIndex), selection)
                 .args();
     }
 

@@ -21,7 +21,7 @@ import java.util.Set;
  */
 final class ExpiringKeys implements AutoCloseable {
 
-    /** So many names are remembered, so that a key which is renewed all the time is seldom listed again. */
+    /** The size of the duplicate filter, which keeps a constantly renewed key from being listed over and over. */
     private static final int MAX_RECENT_KEYS = 2_000;
 
     private final CopySession session;
@@ -35,7 +35,7 @@ final class ExpiringKeys implements AutoCloseable {
         this.slots = session.slots().get();
     }
 
-    /** A key of the snapshot, as the target names it. */
+    /** Adds a key of the snapshot, under its name in the target. */
     void add(DatabaseKey key) {
         list.add(key);
     }
@@ -68,7 +68,7 @@ final class ExpiringKeys implements AutoCloseable {
         CopyContext context = session.context();
         // A key that is being imported is still left to the old owner of its slot.
         if (context.selection().selectsUserKey(key)
-                && key.database() < context.databases()
+                && key.database() < context.databaseCount()
                 && slots.get(context.selection().sourceSlot(key.bytes()))
                 && recent.add(key)) {
             list.add(key);
@@ -86,7 +86,7 @@ final class ExpiringKeys implements AutoCloseable {
         return list.isComplete();
     }
 
-    /** A key may come more than once. Ask {@link #isComplete} afterwards. */
+    /** Returns the keys, possibly with duplicates. Check {@link #isComplete} after iterating, since the list may be discarded meanwhile. */
     Iterator<DatabaseKey> keys() {
         return list.keys();
     }

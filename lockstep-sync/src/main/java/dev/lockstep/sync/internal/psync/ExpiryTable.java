@@ -16,7 +16,7 @@ final class ExpiryTable {
     private static final int CELLS_PER_ROW = 8;
     /** Enough until the year 2109. */
     private static final long TIME_MASK = (1L << 42) - 1;
-    /** An entry that expired this long ago may be replaced: no write arrives that late while the copy writes true expiry times. */
+    /** An entry that expired this long ago may be overwritten, since a copy that has caught up never applies a write that late. */
     private static final long STALE_MILLIS = 30_000;
 
     private final SipHash hash;
@@ -24,7 +24,7 @@ final class ExpiryTable {
     private long[] cells = new long[0];
     private boolean scanned;
 
-    // Of the key that was looked up last.
+    // Set by remove() for its key, and then used by put().
     private int rowStart;
     private long fingerprint;
 
@@ -52,7 +52,12 @@ final class ExpiryTable {
         return UNKNOWN;
     }
 
-    /** @param expireAtMillis counts as none if it is negative, or extended by the grace period of a lagging copy */
+    /**
+     * Stores a key's expiry time.
+     *
+     * @param expireAtMillis epoch time. The key is only removed if this is not positive, or too far in the future, as are the extended
+     *     times that a lagging copy writes
+     */
     void put(int database, ByteBuffer key, long expireAtMillis, long nowMillis) {
         remove(database, key);
         if (expireAtMillis <= 0 || expireAtMillis > TIME_MASK) {

@@ -20,7 +20,9 @@ import org.jspecify.annotations.Nullable;
 final class FlushGuard {
 
     private final CopySession session;
+    /** The snapshot and replication stream, buffered on disk, that are being applied. */
     private final Generation generation;
+
     private final AbandonmentWatcher abandonment;
     private final Supplier<@Nullable Shard> shard;
     private final KeySelection selection;
@@ -54,8 +56,8 @@ final class FlushGuard {
     /** @throws RetryLaterException if the flush must wait. The retry resumes before it, or makes a full copy */
     void check() throws RetryLaterException, InterruptedException {
         abandonment.checkBeforeFlush();
-        // When the copy has returned to the URI's server, as after a restart, the buffered stream still has the other
-        // server's flush.
+        // The copy may have switched back to the configured server, as after a restart, while the buffered stream
+        // still has the abandoned server's flush. A foreign replication ID reveals that, and the buffer is discarded.
         Shard current = shard.get();
         Set<String> replicationIds = current == null ? Set.of() : ShardNodes.replicationIds(current);
         if (!replicationIds.isEmpty()

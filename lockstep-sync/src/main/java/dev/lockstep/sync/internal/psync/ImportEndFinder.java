@@ -17,25 +17,31 @@ import org.jspecify.annotations.Nullable;
 final class ImportEndFinder {
 
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-    /** A replica that takes over ends its primary's import at once, if it does so at all. */
+    /** How long to keep looking after a failover. A promoted replica ends its former primary's import at once or never. */
     private static final long AFTER_FAILOVER_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private ImportEndFinder() {}
 
-    /** @throws SlotsMovedException if the end will not arrive */
+    /**
+     * Blocks until the stream shows whether the import has succeeded.
+     *
+     * @param startUnit the command or transaction that began the import
+     * @param generation the part of the spool that has this stream
+     * @throws SlotsMovedException if the end will not arrive
+     */
     static SlotImports.Outcome await(
             String importName,
             ReplicationUnit startUnit,
             Generation generation,
             CopySession session,
-            SlotTakeover.TakeoverCallbacks copy)
+            SlotTakeover.TakeoverCallbacks callbacks)
             throws RetryLaterException, InterruptedException, IOException {
         CommandStream ahead = new CommandStream(
                 generation.stream(), startUnit.endOffset(), startUnit.databaseAfter(), CommandStream.MAX_BULK_BYTES);
         String replicationId = generation.replicationIdAt(startUnit.endOffset());
         long readOffset = startUnit.endOffset();
         long lastCheckNanos = session.context().nowNanos();
-        long lastSameIdNanos = lastCheckNanos;
+        long lastUnchangedReplicationIdNanos = lastCheckNanos;
         SlotImports.Outcome outcome = findOutcome(importName, startUnit);
         while (outcome == null) {
             boolean wasFull = session.source().isSpoolFull();
@@ -49,10 +55,10 @@ final class ImportEndFinder {
             long nowNanos = session.context().nowNanos();
             if (outcome == null && nowNanos - lastCheckNanos >= POLL_NANOS) {
                 lastCheckNanos = nowNanos;
-                copy.checkHealth();
+                callbacks.checkHealth();
                 if (generation.replicationIdAt(readOffset).equals(replicationId)) {
-                    lastSameIdNanos = nowNanos;
-                } else if (nowNanos - lastSameIdNanos > AFTER_FAILOVER_NANOS) {
+                    lastUnchangedReplicationIdNanos = nowNanos;
+                } else if (nowNanos - lastUnchangedReplicationIdNanos > AFTER_FAILOVER_NANOS) {
                     throw new SlotsMovedException("a shard failed over while it imported whole slots at once");
                 }
             }

@@ -27,20 +27,21 @@ import org.slf4j.LoggerFactory;
  * thread.
  */
 final class KeyRepair implements KeyChangeNotifier.Listener {
-    /* A key is read at the source, together with the offset of that value. The stream is applied up to that offset and held there. The
-     * value that was read is then the right one, whatever the target has, and replaces it. Keys that were computed from it meanwhile are
-     * suspect too, and come next.
+    /* A key is read at the source, together with the replication offset of that read. The stream is applied up to that offset and held
+     * (paused) there. At that point the value that was read is correct, and overwrites the target's. Keys that were computed from the key
+     * meanwhile are suspect too, and are repaired next.
      *
-     * The values of a batch have different offsets, and each hold costs round trips. So the stream is held only at the last offset. A value
-     * is still right there, unless a later command has used its key. Such a key is read again; the oldest one never is.
+     * The values of a batch have different offsets, and each hold costs round trips. So the stream is held only at the highest offset. A
+     * value is still correct there unless a command after its read has used the key; such a key is read again. That never happens to the
+     * key that has been suspect longest.
      *
-     * If the stream does not reach that offset, or reaches it under another replication ID, the source has lost the value. It is dropped
-     * and read again.
+     * If the stream does not reach the offset, or reaches it under another replication ID, the source has lost those writes. The values are
+     * dropped and read again.
      *
      * A key whose slot has moved to another source shard needs no repair: that shard's stream brought the whole key.
      *
      * A crash does no harm: a key that is still stored as suspect is read and written again. The write needs no checkpoint, since its slot
-     * has everything before it and nothing after it. */
+     * has all earlier commands and no later ones. */
 
     private static final Logger LOG = LoggerFactory.getLogger(KeyRepair.class);
     private static final long READ_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
@@ -50,59 +51,62 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     private final SuspectKeyStore store;
     private final SourceReader source;
     private final ShardRecordWriter recordWriter;
-    private final @Nullable SlotMigrationCoordinator gate;
+    private final @Nullable SlotMigrationCoordinator migrations;
     private final CopyContext context;
     private final CopySession session;
-    private final StreamApplier copy;
+    private final StreamApplier applier;
     private final LateWriteDetector lateWrites;
-    private final Map<DatabaseKey, SourceReader.Value> values = new HashMap<>();
+    private final Map<DatabaseKey, SourceReader.Value> pendingValues = new HashMap<>();
     private final List<DatabaseKey> repaired = new ArrayList<>();
     private final ValueWriter writer;
-    private final KeyTranslator mapping;
+    private final KeyTranslator translator;
     private boolean leftoversRemoved;
     private long batchStartNanos;
     private long lastPersistNanos;
     /** The highest offset of the values, at which the stream is held. */
     private long holdOffset;
 
-    /** @param gate null if the source has no slots */
+    /** @param migrations null if the source is not a cluster */
     KeyRepair(
             CopySession session,
-            StreamApplier copy,
+            StreamApplier applier,
             SuspectKeys suspectKeys,
             LateWriteDetector lateWrites,
             ShardRecordWriter recordWriter,
-            @Nullable SlotMigrationCoordinator gate) {
+            @Nullable SlotMigrationCoordinator migrations) {
         this.session = session;
-        this.copy = copy;
+        this.applier = applier;
         this.lateWrites = lateWrites;
         this.suspectKeys = suspectKeys;
         this.recordWriter = recordWriter;
-        this.gate = gate;
+        this.migrations = migrations;
         this.store = session.suspectKeyStore();
         this.source = session.reader();
         this.context = session.context();
         this.writer = new ValueWriter(session.primaries(), context);
-        this.mapping = new KeyTranslator(source, context.selection());
+        this.translator = new KeyTranslator(source, context.selection());
         this.batchStartNanos = context.nowNanos() - READ_INTERVAL_NANOS;
         this.lastPersistNanos = batchStartNanos;
     }
 
     boolean isDone() {
-        return suspectKeys.isEmpty() && values.isEmpty();
+        return suspectKeys.isEmpty() && pendingValues.isEmpty();
     }
 
-    /** Takes the next step that is possible now. Call it only while the copy writes true expiry times, without a grace period. */
+    /**
+     * Reads the next batch, writes it once the stream has reached the hold offset, or drops it after a timeout. Do not call it while the
+     * copy lags and extends expiry times, since a repair writes the true times.
+     */
     void advance(Generation generation) throws RetryLaterException, InterruptedException {
         Latencies latencies = session.latencies();
-        if (values.isEmpty()) {
+        if (pendingValues.isEmpty()) {
             int batchSize = latencies.total().scaleBatchSize(BATCH_KEYS);
             context.repairRequests()
                     .take(this::hasSlot, suspectKeys.spareCapacity(batchSize))
                     .forEach(key -> suspectKeys.add(context.selection().toTargetKey(key)));
             // With high latency, pause for as long as a batch takes, unless the source is idle. Otherwise the stream
             // would always be held.
-            long pauseMillis = copy.appliedOffset() < generation.endOffset()
+            long pauseMillis = applier.appliedOffset() < generation.endOffset()
                     ? 4 * latencies.total().millis()
                     : 0;
             if (!suspectKeys.isEmpty()
@@ -110,8 +114,8 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
                             >= READ_INTERVAL_NANOS + TimeUnit.MILLISECONDS.toNanos(pauseMillis)) {
                 readValues(suspectKeys.oldest(batchSize));
             }
-        } else if (copy.hasPassed(holdOffset)) {
-            copy.drain();
+        } else if (applier.hasPassed(holdOffset)) {
+            applier.drain();
             completeBatch(generation);
         } else if (context.nowNanos() - batchStartNanos > context.timeout().toNanos()) {
             discardValues("the stream has not come as far as the source said");
@@ -124,7 +128,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     }
 
     private boolean hasSlot(int sourceSlot) {
-        return gate == null || gate.coversSlot(sourceSlot);
+        return migrations == null || migrations.coversSlot(sourceSlot);
     }
 
     private void readValues(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
@@ -138,12 +142,12 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
                 needNoRepair.add(key); // the stream of its new shard has brought the whole key
             }
         }
-        if (gate != null && !needNoRepair.isEmpty()) {
-            BitSet ownedOrImporting = gate.takeover().readOwnView().ownedOrImporting();
+        if (migrations != null && !needNoRepair.isEmpty()) {
+            BitSet ownedOrImporting = migrations.takeover().readOwnView().ownedOrImporting();
             needNoRepair.removeIf(
                     key -> ownedOrImporting.get(context.selection().sourceSlot(key.bytes())));
         }
-        Set<DatabaseKey> fieldsAlsoMissing = sourceLacksFieldsToo(toRead);
+        Set<DatabaseKey> fieldsAlsoMissing = findHashesWithFieldsMissingAtSource(toRead);
         toRead.removeIf(fieldsAlsoMissing::contains);
         needNoRepair.addAll(fieldsAlsoMissing);
         needNoRepair.forEach(suspectKeys::markRepaired);
@@ -152,20 +156,21 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
             return;
         }
         try {
-            mapping.read(toRead).forEach(value -> values.put(value.key(), value));
+            translator.read(toRead).forEach(value -> pendingValues.put(value.key(), value));
         } catch (RetryLaterException e) {
             LOG.info("A key that is in doubt cannot be read: {}; once more soon", e.getMessage());
             return;
         }
-        LongSummaryStatistics offsets =
-                values.values().stream().mapToLong(SourceReader.Value::offset).summaryStatistics();
-        if (offsets.getMin() < copy.enqueuedOffset()) {
+        LongSummaryStatistics offsets = pendingValues.values().stream()
+                .mapToLong(SourceReader.Value::offset)
+                .summaryStatistics();
+        if (offsets.getMin() < applier.enqueuedOffset()) {
             discardValues("the source's primary stands at " + offsets.getMin() + ", behind the stream, at "
-                    + copy.enqueuedOffset());
+                    + applier.enqueuedOffset());
         } else {
             holdOffset = offsets.getMax();
-            copy.holdAfter(holdOffset);
-            copy.changedKeys().addListener(this);
+            applier.holdAfter(holdOffset);
+            applier.changedKeys().addListener(this);
         }
     }
 
@@ -173,16 +178,16 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
      * Finds hashes whose suspect fields the source lacks too. They need no repair: if the fields ever existed, the stream says what became
      * of them.
      */
-    private Set<DatabaseKey> sourceLacksFieldsToo(List<DatabaseKey> keys) throws InterruptedException {
+    private Set<DatabaseKey> findHashesWithFieldsMissingAtSource(List<DatabaseKey> keys) throws InterruptedException {
         List<DatabaseKey> hashes =
                 keys.stream().filter(key -> suspectKeys.fields(key) != null).toList();
         List<Set<ByteBuffer>> fields = hashes.stream()
                 .map(key -> Objects.requireNonNull(suspectKeys.fields(key)))
                 .toList();
         try {
-            List<Boolean> lack = source.areFieldsMissing(mapping.toSource(hashes), fields);
+            List<Boolean> areFieldsMissing = source.areFieldsMissing(translator.toSource(hashes), fields);
             return IntStream.range(0, hashes.size())
-                    .filter(lack::get)
+                    .filter(areFieldsMissing::get)
                     .mapToObj(hashes::get)
                     .collect(Collectors.toSet());
         } catch (RetryLaterException e) {
@@ -192,21 +197,22 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
 
     @Override
     public void onKeyChanged(int database, byte[] key) {
-        values.computeIfPresent(DatabaseKey.of(database, key), (same, value) -> isOutdated(value) ? null : value);
+        pendingValues.computeIfPresent(
+                DatabaseKey.of(database, key), (same, value) -> isOutdated(value) ? null : value);
     }
 
     @Override
     public void onAllKeysChanged() {
-        values.values().removeIf(this::isOutdated);
+        pendingValues.values().removeIf(this::isOutdated);
     }
 
     private boolean isOutdated(SourceReader.Value value) {
-        return value.offset() < copy.enqueuedOffset();
+        return value.offset() < applier.enqueuedOffset();
     }
 
-    /** Drops the values that were read, and releases the stream. They are read again when expiry times have no grace. */
+    /** Drops the values that were read, and releases the stream. The keys are read again once the copy has caught up. */
     void suspend() {
-        if (!values.isEmpty()) {
+        if (!pendingValues.isEmpty()) {
             discardValues("the copy is behind");
         }
     }
@@ -217,20 +223,20 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     }
 
     private void release() {
-        values.clear();
-        copy.changedKeys().removeListener(this);
-        copy.holdAfter(Long.MAX_VALUE);
+        pendingValues.clear();
+        applier.changedKeys().removeListener(this);
+        applier.holdAfter(Long.MAX_VALUE);
     }
 
     private void completeBatch(Generation generation) throws RetryLaterException, InterruptedException {
-        List<SourceReader.Value> due = List.copyOf(values.values());
-        if (!due.stream()
+        List<SourceReader.Value> batch = List.copyOf(pendingValues.values());
+        if (!batch.stream()
                 .allMatch(value -> generation.replicationIdAt(value.offset()).equals(value.replicationId()))) {
             discardValues("the source has gone on with another history");
             return;
         }
-        writeValues(due);
-        for (SourceReader.Value value : due) {
+        writeValues(batch);
+        for (SourceReader.Value value : batch) {
             suspectKeys.markRepaired(value.key());
             lateWrites.recordExpiry(value.key(), value.expireAtMillis());
             repaired.add(value.key());
@@ -247,12 +253,12 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         lastPersistNanos = context.nowNanos();
     }
 
-    private void writeValues(List<SourceReader.Value> due) throws RetryLaterException, InterruptedException {
+    private void writeValues(List<SourceReader.Value> batch) throws RetryLaterException, InterruptedException {
         if (!leftoversRemoved) {
             writer.removeLeftovers(this::hasSlot);
             leftoversRemoved = true;
         }
-        writer.put(due.stream()
+        writer.put(batch.stream()
                 .map(value -> new ValueWriter.Value(value.key(), value.payload(), value.expireAtMillis()))
                 .toList());
     }

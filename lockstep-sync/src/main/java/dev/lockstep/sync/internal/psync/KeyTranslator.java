@@ -25,9 +25,9 @@ import java.util.Set;
  * merged databases make the mapping ambiguous. Confined to one thread.
  */
 final class KeyTranslator {
-    /* If several databases become one, a write must not overwrite another database's key. The source can only say what it has now.
-     * That is enough: if the other database's key is gone by now, the stream still has its deletion. The check of that deletion then
-     * finds the first key, unless that is gone too. */
+    /* If source databases A and B are merged into one, a write to a key in A must not overwrite the key of the same name from B. So the
+     * source is asked whether B has that key. It can only report its current state, but that is enough: if B's key is gone by now, the
+     * stream still has its deletion, and the check of that deletion finds A's key, unless that is gone too. */
 
     private final SourceReader source;
     private final KeySelection selection;
@@ -43,10 +43,10 @@ final class KeyTranslator {
     }
 
     /**
-     * The units with the target's databases and names.
+     * Rewrites units (commands or transactions) to the target's databases and key names.
      *
      * @throws OperatorNeededException if two keys would become one
-     * @throws DivergenceException if only a full copy can follow the source
+     * @throws DivergenceException if a new full copy is needed
      */
     List<ReplicationUnit> toTarget(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException {
         if (selection.mapping().isIdentity()) {
@@ -110,6 +110,7 @@ final class KeyTranslator {
             return source.read(keys);
         }
         List<SourceReader.Value> values = source.read(toSource(keys));
+        // A key that was not found may have moved to another of the merged databases meanwhile, so locate it again.
         List<SourceReader.Value> missing =
                 values.stream().filter(value -> value.payload() == null).toList();
         List<DatabaseKey> currentKeys = toSource(missing.stream()

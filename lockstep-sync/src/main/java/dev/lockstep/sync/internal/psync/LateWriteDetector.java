@@ -17,10 +17,12 @@ import org.slf4j.LoggerFactory;
  * Active only over high-latency links. Confined to one thread.
  */
 final class LateWriteDetector {
-    /* The source may write to a key in its last millisecond. No lag is short enough for that, and no reply shows it: INCR and PEXPIREAT
-     * succeed, because the target creates the key again. That is rare with low latency, and common with high latency, so there the copy
-     * remembers the expiry times that it has written. The source replicates a deletion before it writes to a key that has expired. So a
-     * write without one has found the key at the source, and may have missed it in the target if its time has passed. */
+    /* The source may write to a key in the last millisecond before it expires. However short the lag, the key is then gone when the write
+     * reaches the target. No reply shows that: INCR recreates the key, and a following PEXPIREAT succeeds. This is rare with low latency
+     * and common with high latency, so in that case the copy remembers the expiry times that it has written.
+     *
+     * The source replicates a deletion before it writes to an expired key. So a write without a preceding deletion found the key at the
+     * source. If the remembered time has passed, the write may have missed the key in the target. */
 
     private static final Logger LOG = LoggerFactory.getLogger(LateWriteDetector.class);
 
@@ -33,7 +35,7 @@ final class LateWriteDetector {
     /** By how much the target's clock is ahead of this machine's, at most. */
     private long clockSkewMillis;
 
-    /** @param table outlives the session */
+    /** @param table the remembered expiry times, which survive reconnects */
     LateWriteDetector(CopySession session, ExpiryTable table, SuspectKeys suspectKeys) {
         this.session = session;
         this.table = table;
@@ -54,7 +56,7 @@ final class LateWriteDetector {
         }
     }
 
-    /** Whether it lacks the times of the keys that the target had before. */
+    /** Whether the target must be scanned, because the table lacks the expiry times of keys written before detection began. */
     boolean needsScan() {
         return enabled && !table.isScanned();
     }
@@ -110,7 +112,10 @@ final class LateWriteDetector {
         }
     }
 
-    /** Tests once that the source allows reading keys. If not, each suspect key would cost a full copy. */
+    /**
+     * Marks a key as suspect, unless the source refuses reads of single keys, in which case each suspect key would force a full copy. The
+     * first call tests that.
+     */
     private void markSuspect(DatabaseKey key) throws InterruptedException {
         if (!hasTriedToRead) {
             hasTriedToRead = true;

@@ -16,9 +16,9 @@ record Latencies(RoundTripTime source, RoundTripTime target) {
     }
 
     /**
-     * How long network latency alone may delay a write. The write waits for the preceding batch, and then for its own. While the copy lags,
-     * each of the two also looks up its keys in the target, extends their expiry times, stores the keys that may differ, and queries the
-     * source's offset.
+     * Returns how long network latency alone may delay a replicated write. The write waits for two batches: the preceding one and its own.
+     * While the copy lags, a batch needs several round trips, because it also looks up its keys in the target, extends their expiry times,
+     * stores the keys that may differ, and queries the source's offset.
      */
     long allowanceMillis() {
         return 10 * target.millis() + 4 * source.millis();

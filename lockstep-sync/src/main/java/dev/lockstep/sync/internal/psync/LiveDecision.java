@@ -57,7 +57,8 @@ final class LiveDecision {
     /** @param reachedSource whether the copy has reached the offset that {@link Step#ASK_SOURCE} gave, or needs none after a full copy */
     static Step next(Stage stage, StreamStatus stream, boolean reachedSource) {
         if (stage != Stage.DELAYING) {
-            // Twice, since going live costs as many round trips again, and must not put the copy behind.
+            // The allowance counts twice, because going live takes as many round trips again, which must not make the
+            // copy fall behind.
             long maxLagMillis = MAX_LAG_MILLIS + 2 * stream.latencies().allowanceMillis();
             return !stream.isStreaming() || stream.lagMillis() > maxLagMillis ? Step.FALL_BEHIND : Step.STAY;
         }
@@ -75,7 +76,8 @@ final class LiveDecision {
     /**
      * Whether the copy becomes live now, or is confirmed as live.
      *
-     * @param repairKeepsUp suffices too, because some key is always suspect while unknown commands keep arriving
+     * @param repairKeepsUp whether repairs keep up with new suspect keys. That suffices, because each unknown command makes its keys
+     *     suspect, so there may never be none
      */
     static boolean shouldGoLive(Stage stage, boolean noSuspectKeys, boolean repairKeepsUp) {
         return mayRepair(stage) && (noSuspectKeys || repairKeepsUp);

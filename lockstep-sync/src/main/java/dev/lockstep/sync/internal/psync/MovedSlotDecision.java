@@ -26,11 +26,11 @@ enum MovedSlotDecision {
     ORDER_UNKNOWN;
 
     /**
-     * The slots as several primaries reported them at about the same time.
+     * Slot ownership as several primaries reported it at about the same time.
      *
-     * @param ownView the view of the shard's own primary
-     * @param holders for each slot that the shard owns, imports or was asked about, the number of the other shard that held it
-     * @param holderViews the views of those shards' primaries
+     * @param ownView the view of this shard's primary
+     * @param holders the shard number of each relevant slot's holder, by slot
+     * @param holderViews the view and replication position of each holder's primary, by shard number
      */
     record Views(
             SlotView ownView, Map<Integer, Integer> holders, Map<Integer, SourceNodes.SlotsAtPosition> holderViews) {
@@ -44,7 +44,7 @@ enum MovedSlotDecision {
         }
     }
 
-    /** For commands on a slot that another shard's stream covers, or none. */
+    /** Decides for commands on a slot whose holder is another shard, or that has no holder. */
     static MovedSlotDecision of(Views views, int slot) {
         SlotView ownView = views.ownView();
         Integer holder = views.holders().get(slot);
@@ -63,12 +63,12 @@ enum MovedSlotDecision {
     }
 
     /**
-     * For a unit that only deletes keys, all in slots that the shard has given away.
+     * Decides for a command or transaction that only deletes keys, all in slots that have migrated away from the shard.
      *
-     * @param offset the end of the unit
-     * @param lastTransferOffset how far the shard's copy had come when it last gave slots away. An earlier unit comes again only if the target has
-     *     lost it, and by now it could delete the new owner's keys.
-     * @return null if a slot is coming back, so that {@link #of} decides
+     * @param offset the end offset of the deletion
+     * @param lastTransferOffset the shard's applied offset when it last gave up slots. A deletion up to this offset is seen again only if
+     *     the target has lost it, and could by now remove the new owner's keys
+     * @return null if one of the slots is migrating back, so that {@link #of} decides
      */
     static @Nullable MovedSlotDecision ofRemoval(
             SlotView ownView, Set<Integer> slots, long offset, long lastTransferOffset) {

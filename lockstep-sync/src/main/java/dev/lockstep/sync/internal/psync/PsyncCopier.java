@@ -43,8 +43,11 @@ public final class PsyncCopier implements SourceCopier {
     private final Path spoolRoot;
     private final List<ShardCopy> shardCopies = new CopyOnWriteArrayList<>();
     private final ShardSupervisor supervisor;
+    /** Tracks which shard's replication stream covers (carries the writes of) each slot, to order the streams while slots migrate. */
     private volatile SlotCoverage coverage = new SlotCoverage();
+    /** Keeps a full copy from writing until the snapshots of all shards have been checked. */
     private volatile SnapshotCheckBarrier barrier = new SnapshotCheckBarrier();
+
     private final AtomicLong retiredCopyFailures = new AtomicLong();
 
     /** Later shards get higher numbers, so that none reuses the stored state of another. */
@@ -176,7 +179,7 @@ public final class PsyncCopier implements SourceCopier {
                 .toList();
     }
 
-    /** Whether a copy reaches this offset within a short wait, and its stream still covers no slot. */
+    /** Waits until a shard's copy has applied this offset. Returns whether it did so in time, and its stream still covers no slot. */
     boolean awaitDrained(ShardCopy copy, long offset, long timeoutNanos) throws InterruptedException {
         return coverage.await(Map.of(copy.number(), offset), context::nowNanos, timeoutNanos)
                 && coverage.slots(copy.number()).isEmpty();
@@ -218,7 +221,7 @@ public final class PsyncCopier implements SourceCopier {
     }
 
     @Override
-    public BooleanSupplier inSyncCondition(Duration bound) {
+    public BooleanSupplier inSyncCondition(Duration timeout) {
         Map<String, Long> goalOffsets = new HashMap<>();
         return () -> hasReachedGoals(progress(), goalOffsets);
     }
@@ -231,6 +234,8 @@ public final class PsyncCopier implements SourceCopier {
     private static boolean hasReachedGoals(List<SyncProgress.Lane> progress, Map<String, Long> goalOffsets) {
         boolean allReached = !progress.isEmpty();
         for (SyncProgress.Lane shard : progress) {
+            // A Lane is one shard's progress: trouble() is its current problem, written() the source's offset, and
+            // applied() the target's.
             if (shard.phase() == SyncProgress.Phase.LIVE && shard.trouble().isEmpty()) {
                 allReached &= shard.applied() >= goalOffsets.computeIfAbsent(shard.shard(), first -> shard.written());
             } else {

@@ -55,7 +55,8 @@ final class SentTransaction implements Consumer<Reply> {
     private Reply.@Nullable Failure failure;
 
     /**
-     * @param suspectKeys learns of each command that had another effect than at the source, before the transaction ends
+     * @param suspectKeys collects the keys that may now differ, because a command's reply shows another effect than at the source; updated
+     *     before {@code onComplete} is called
      * @param onComplete called on the event loop
      */
     SentTransaction(
@@ -69,6 +70,7 @@ final class SentTransaction implements Consumer<Reply> {
         long length = FRAME_BYTES;
         for (TargetCommand command : transaction.commands()) {
             length += command.args().maxEncodedBytes();
+            // A change of database adds a SELECT.
             count += command.database() == database ? 1 : 2;
             database = command.database();
         }
@@ -81,7 +83,10 @@ final class SentTransaction implements Consumer<Reply> {
         return bytes;
     }
 
-    /** Registers it at its node as a large write, if it is one. A server counts the commands of a transaction together. */
+    /**
+     * If the transaction is large, registers it with the node until it is answered, so that a connection failure can be attributed to its
+     * largest key. A server applies its size limit to a transaction as a whole.
+     */
     void trackIfLarge(TargetNode primary) {
         if (bytes < LargeKeyFailures.LARGE_BYTES) {
             return;
@@ -112,24 +117,25 @@ final class SentTransaction implements Consumer<Reply> {
      *
      * @param checkpointPrefix what stands before the offset in the text of a {@link SlotCheckpoint}
      */
-    void writeTo(RespBuffer collected, ByteBuf out, byte[] key, byte[] field, byte[] checkpointPrefix) {
-        collected.writeBytes(MULTI);
+    void writeTo(
+            RespBuffer buffer, ByteBuf out, byte[] checkpointKey, byte[] checkpointField, byte[] checkpointPrefix) {
+        buffer.writeBytes(MULTI);
         int database = 0;
         for (TargetCommand command : transaction.commands()) {
             if (command.database() != database) {
                 database = command.database();
-                RespCommand.select(database).writeTo(collected, out);
+                RespCommand.select(database).writeTo(buffer, out);
             }
-            command.args().writeTo(collected, out);
+            command.args().writeTo(buffer, out);
         }
         if (database != 0) {
-            RespCommand.select(0).writeTo(collected, out);
+            RespCommand.select(0).writeTo(buffer, out);
         }
-        collected.writeBytes(HSET);
-        collected.writeBulk(key, 0, key.length);
-        collected.writeBulk(field, 0, field.length);
-        collected.writeBulk(checkpointPrefix, transaction.endOffset());
-        collected.writeBytes(EXEC);
+        buffer.writeBytes(HSET);
+        buffer.writeBulk(checkpointKey, 0, checkpointKey.length);
+        buffer.writeBulk(checkpointField, 0, checkpointField.length);
+        buffer.writeBulk(checkpointPrefix, transaction.endOffset());
+        buffer.writeBytes(EXEC);
     }
 
     @Override
@@ -151,7 +157,10 @@ final class SentTransaction implements Consumer<Reply> {
         }
     }
 
-    /** Reports the commands that differed, and returns what else went wrong; null if nothing did. */
+    /**
+     * Checks the elements of the EXEC reply, and reports commands with unexpected results to {@code suspectKeys}. Returns any other error,
+     * such as that of a SELECT or the checkpoint; null if there is none.
+     */
     private @Nullable String checkResults(List<Reply> results) {
         if (results.size() != replyCount - 2) {
             return "it had " + results.size() + " answers; expected " + (replyCount - 2);

@@ -48,14 +48,16 @@ final class ShardCopy extends CopyThread {
 
     private final int shardNumber;
     private final String shard;
-    private final ServerAccess access;
+    private final ServerAccess sourceAccess;
     private final AbandonmentWatcher abandonment;
-    private final ShardReceiver source;
+    private final ShardReceiver receiver;
     private final CopyContext context;
     private final ShardProgress progress;
     private final SourceReader reader;
     private final SuspectKeys suspectKeys;
+    /** Keeps a full copy from writing until the snapshots of all shards have been checked. */
     private final SnapshotCheckBarrier barrier;
+
     private final ExpiryTable expiries;
 
     /** Which shard's stream carries the writes of each slot. Null if the source is not a cluster. */
@@ -67,7 +69,7 @@ final class ShardCopy extends CopyThread {
     /** What the full copy waits for at the barrier; empty if it does not wait. */
     private volatile String barrierWaitReason = "";
 
-    private int divergences;
+    private int consecutiveDivergences;
     private volatile String stallReason = "";
 
     private final StreamFollower.Owner followerOwner = new StreamFollower.Owner() {
@@ -83,7 +85,7 @@ final class ShardCopy extends CopyThread {
 
         @Override
         public void onCaughtUp() {
-            divergences = 0;
+            consecutiveDivergences = 0;
         }
 
         @Override
@@ -100,15 +102,15 @@ final class ShardCopy extends CopyThread {
 
     /**
      * @param shardNumber the number of the shard's record in the target
-     * @param source is closed by {@link #release}
-     * @param coverage null if the source has no slots
+     * @param receiver fills the spool; closed by {@link #release}
+     * @param coverage null if the source is not a cluster
      */
     ShardCopy(
             int shardNumber,
             String shard,
-            ServerAccess access,
+            ServerAccess sourceAccess,
             AbandonmentWatcher abandonment,
-            ShardReceiver source,
+            ShardReceiver receiver,
             CopyContext context,
             CopyEvents events,
             SnapshotCheckBarrier barrier,
@@ -116,9 +118,9 @@ final class ShardCopy extends CopyThread {
         super("lockstep-copy-" + shardNumber, "Source shard " + shardNumber);
         this.shardNumber = shardNumber;
         this.shard = shard;
-        this.access = access;
+        this.sourceAccess = sourceAccess;
         this.abandonment = abandonment;
-        this.source = source;
+        this.receiver = receiver;
         this.context = context;
         this.barrier = barrier;
         this.coverage = coverage;
@@ -141,7 +143,7 @@ final class ShardCopy extends CopyThread {
 
     private SourceNodes newNodes() {
         return new SourceNodes(
-                access,
+                sourceAccess,
                 ServerAccess.READER_CLIENT_NAME,
                 context.timeout(),
                 context.selection().assignedSlots());
@@ -149,16 +151,16 @@ final class ShardCopy extends CopyThread {
 
     SyncProgress.Lane progress() {
         // Right after a start no stream has arrived, so only the primary's offset shows the lag.
-        Position sourcePosition = ShardNodes.position(access.shard(shard));
+        Position sourcePosition = ShardNodes.position(sourceAccess.shard(shard));
         boolean hasOtherReplicationId =
-                sourcePosition != null && !sourcePosition.history().equals(source.replicationId());
+                sourcePosition != null && !sourcePosition.history().equals(receiver.replicationId());
         long sourceOffset = sourcePosition == null || hasOtherReplicationId ? 0 : sourcePosition.offset();
         progress.onSourceOffset(sourceOffset);
         return progress.toLane(sourceOffset, phase -> blockedReason(phase, hasOtherReplicationId), stallReason);
     }
 
     private String blockedReason(SyncProgress.Phase phase, boolean hasOtherReplicationId) {
-        String receiveProblem = source.stallReason(phase);
+        String receiveProblem = receiver.stallReason(phase);
         String waitReason = barrierWaitReason;
         if (!waitReason.isEmpty()) {
             return receiveProblem.isEmpty() ? waitReason : waitReason + "; " + receiveProblem;
@@ -176,7 +178,7 @@ final class ShardCopy extends CopyThread {
 
     /** Frees the spool, once the thread has ended. */
     void release() {
-        source.close();
+        receiver.close();
     }
 
     @Override
@@ -189,7 +191,10 @@ final class ShardCopy extends CopyThread {
         return progress.progressCounter();
     }
 
-    /** If the order between the streams is lost, it only records that. {@code ShardSupervisor} then restarts all shards. */
+    /**
+     * If slot migrations have made the order between the shards' streams unknown, this only records the fact. {@code ShardSupervisor} then
+     * restarts all shards.
+     */
     @Override
     protected void onExit(@Nullable RuntimeException reason) {
         reader.close();
@@ -208,7 +213,7 @@ final class ShardCopy extends CopyThread {
         try (TargetNodes primaries = context.connect();
                 SourceNodes nodes = newNodes()) {
             CopySession session =
-                    CopySession.open(shardNumber, source, reader, context, primaries, this::ownedSlots, progress);
+                    CopySession.open(shardNumber, receiver, reader, context, primaries, this::ownedSlots, progress);
             TargetStore store = session.store();
             ShardRecord record = store.readShardRecord(shardNumber);
             if (record != null && divergenceReason.get() != null) {
@@ -235,6 +240,8 @@ final class ShardCopy extends CopyThread {
         } finally {
             forbidInterrupt();
             if (coverage != null) {
+                // Until the next session, the applied offset is unknown (-1), and expiry times count as extended
+                // (true).
                 coverage.setAppliedOffset(shardNumber, -1, true);
             }
         }
@@ -245,7 +252,7 @@ final class ShardCopy extends CopyThread {
         String reason = String.valueOf(divergenceReason.get());
         store.write(record.withPhase(ShardRecord.Phase.DIVERGED));
         divergenceReason.set(null);
-        if (++divergences > MAX_DIVERGENCES) {
+        if (++consecutiveDivergences > MAX_DIVERGENCES) {
             throw new OperatorNeededException(
                     "Source shard " + shardNumber + " was copied from scratch " + MAX_DIVERGENCES
                             + " times, and differs again: " + reason + ". Does somebody else write to the target?");
@@ -253,6 +260,10 @@ final class ShardCopy extends CopyThread {
         LOG.warn("Source shard {} is copied anew: {}", shardNumber, reason);
     }
 
+    /**
+     * Checks that the target has lost no data, chooses the generation (a snapshot and its stream in the spool) to resume from, runs the
+     * full copy if one is needed, and then follows the stream.
+     */
     private void resume(CopySession session, @Nullable ShardRecord latest, SourceNodes nodes)
             throws RetryLaterException, InterruptedException, IOException {
         TargetStore store = session.store();
@@ -261,21 +272,23 @@ final class ShardCopy extends CopyThread {
             session.evictions().requireEvictionStopped(); // before the source makes a snapshot
         } else {
             session.evictions().check();
+            // Canaries are markers in the target that reveal data loss there.
             stored = store.watchCanaries(latest).check();
         }
         ShardRecordWriter recordWriter = new ShardRecordWriter(session, stored);
-        SlotMigrationCoordinator gate = coverage == null
+        SlotMigrationCoordinator migrations = coverage == null
                 ? null
                 : new SlotMigrationCoordinator(session, recordWriter, coverage, nodes, this::isStopped);
-        SlotTakeover takeover = gate == null || ownedSlots().isEmpty() ? null : gate.takeover();
+        // Null if the source is not a cluster, or if this is a new shard that has no slots yet.
+        SlotTakeover takeover = migrations == null || ownedSlots().isEmpty() ? null : migrations.takeover();
         if (takeover != null && (stored == null || stored.phase() == ShardRecord.Phase.DIVERGED)) {
             takeover.checkSlotsStable(); // before the source makes a snapshot
-        } else if (gate != null && stored == null) {
-            gate.takeover().checkNoImport();
+        } else if (migrations != null && stored == null) {
+            migrations.takeover().checkNoImport();
         }
         allowInterrupt();
         Map<Integer, Long> checkpoints = stored == null ? Map.of() : store.readCheckpoints(stored);
-        ShardReceiver.Resumed resumed = source.resume(
+        ShardReceiver.Resumed resumed = receiver.resume(
                 stored,
                 checkpoints.values().stream().mapToLong(Long::longValue).max().orElse(-1));
         Generation generation = resumed.generation();
@@ -296,29 +309,29 @@ final class ShardCopy extends CopyThread {
                 fullCopy.begin(recordWriter, suspectKeys);
                 expiries.clear();
             } else {
-                barrier.onStreamResumed(shardNumber, () -> source.isStreaming() || source.isSpoolFull());
+                barrier.onStreamResumed(shardNumber, () -> receiver.isStreaming() || receiver.isSpoolFull());
             }
-            source.activate(generation);
+            receiver.activate(generation);
             store.markRunning();
-            if (gate != null) {
-                gate.setGeneration(generation);
+            if (migrations != null) {
+                migrations.setGeneration(generation);
             }
             if (recordWriter.phase() == ShardRecord.Phase.COPY) {
-                if (gate == null || takeover != null) {
-                    fullCopy.run(recordWriter, gate == null ? null : ownedSlots());
+                if (migrations == null || takeover != null) {
+                    fullCopy.run(recordWriter, migrations == null ? null : ownedSlots());
                 } else {
-                    BitSet ownedOrImporting = prepareNewShard(session, recordWriter, gate);
+                    BitSet ownedOrImporting = prepareNewShard(session, recordWriter, migrations);
                     fullCopy.run(recordWriter, ownedOrImporting);
-                    gate.takeover().checkSlotsKept(ownedOrImporting);
+                    migrations.takeover().checkSlotsKept(ownedOrImporting);
                 }
             }
             forbidInterrupt();
-            new StreamFollower(session, recordWriter, generation, gate, followerOwner)
+            new StreamFollower(session, recordWriter, generation, migrations, followerOwner)
                     .run(
                             suspectKeys,
                             expiries,
                             fullCopy.expiringKeys(),
-                            new FlushGuard(session, generation, abandonment, () -> access.shard(shard)));
+                            new FlushGuard(session, generation, abandonment, () -> sourceAccess.shard(shard)));
         } catch (IOException e) {
             throw session.spoolReadFailure(generation, e);
         }
@@ -340,9 +353,10 @@ final class ShardCopy extends CopyThread {
     }
 
     /** Prepares the target for the snapshot of a new shard, and returns the slots that the shard owns or imports. */
-    private BitSet prepareNewShard(CopySession session, ShardRecordWriter recordWriter, SlotMigrationCoordinator gate)
+    private BitSet prepareNewShard(
+            CopySession session, ShardRecordWriter recordWriter, SlotMigrationCoordinator migrations)
             throws RetryLaterException, InterruptedException {
-        SlotView slots = gate.takeover().awaitOtherShards();
+        SlotView slots = migrations.takeover().awaitOtherShards();
         if (recordWriter.record().snapshotPosition() == 0 && !slots.owned().isEmpty()) {
             // After it has moved whole slots at once, Redis does not replicate the removal of their keys.
             // So the target still has them all, although the new owner may have deleted some since.

@@ -29,7 +29,12 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Copies the snapshot of one source shard, and removes the target's keys that the snapshot lacks. Confined to one thread. */
+/**
+ * Copies the snapshot of one source shard, and removes the target's keys that the snapshot lacks. Confined to one thread.
+ *
+ * <p>The snapshot is read from a {@link Generation}: a snapshot buffered on disk, with the replication stream that follows it. Keys are
+ * written with extended expiry times, so the expiring keys are listed in order to restore their times later.
+ */
 final class ShardFullCopy implements AutoCloseable {
 
     private static final long CHECKPOINT_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(2);
@@ -48,7 +53,10 @@ final class ShardFullCopy implements AutoCloseable {
         this.expiringKeys = new ExpiringKeys(session, generation.newKeyList("expiring"));
     }
 
-    /** Call it before the shard waits for the others, so that one scan of the target serves them all. */
+    /**
+     * Requests a list of the keys that the target already has in the shard's slots. Call it before waiting for the other shards, so that
+     * one scan of the target serves them all.
+     */
     void requestPreexistingKeys() {
         preexistingRequest = context.preexistingKeys().request(session.slots().get(), generation.newKeyList("former"));
     }
@@ -70,8 +78,10 @@ final class ShardFullCopy implements AutoCloseable {
                 0,
                 generation.id(),
                 SlotRange.of(session.slots().get()));
+        // Canaries are markers that later reveal data loss in the target.
         session.store().watchCanaries(initialRecord).write();
         recordWriter.write(initialRecord);
+        // A full copy overwrites everything, so no key is suspected of differing any more.
         suspectKeys.clear();
         SuspectKeyStore suspectKeyStore = session.suspectKeyStore();
         suspectKeyStore.remove(suspectKeyStore.read());
@@ -93,26 +103,29 @@ final class ShardFullCopy implements AutoCloseable {
         }
         new LargeValueWriter(session.primaries(), context.selection())
                 .removeLeftovers(session.slots().get()::get);
-        SnapshotCopier copy = new SnapshotCopier(
+        SnapshotCopier copier = new SnapshotCopier(
                 snapshot,
                 session.primaries(),
                 context.targetFormat(),
-                context.databases(),
+                context.databaseCount(),
                 context.selection(),
                 context.allowedLosses(),
                 context.warnings());
         KeyList preexisting = preexistingKeys();
         // An empty target will have no keys to remove.
-        boolean isEmpty = (preexisting != null && preexisting.isComplete())
+        boolean isTargetEmpty = (preexisting != null && preexisting.isComplete())
                 ? preexisting.isEmpty()
                 : session.sweep().isKnownEmpty();
-        // The only shard of a source finds its keys with one scan, and needs no list.
+        // A source that is not a cluster (ownSlots is null) needs no list: one scan of the target finds its expiring
+        // keys.
         listsExpiringKeys = session.slots().get().equals(ownSlots);
-        Observer observer =
-                new Observer(copy, snapshot, recordWriter, ownSlots, isEmpty ? null : context.newBoundedKeySet());
-        copyFrom(copy, snapshot, record.snapshotPosition(), observer);
-        copy.facts().skippedModuleTypes().forEach(type -> context.warnings().accept(ModuleData.notCopiedWarning(type)));
-        session.progress().onSnapshotProgress(snapshot.length(), snapshot.length(), copy.keysRead());
+        Observer observer = new Observer(
+                copier, snapshot, recordWriter, ownSlots, isTargetEmpty ? null : context.newBoundedKeySet());
+        copyFrom(copier, snapshot, record.snapshotPosition(), observer);
+        copier.facts()
+                .skippedModuleTypes()
+                .forEach(type -> context.warnings().accept(ModuleData.notCopiedWarning(type)));
+        session.progress().onSnapshotProgress(snapshot.length(), snapshot.length(), copier.keysRead());
         KeyHashSet snapshotKeys = observer.snapshotKeys;
         if (snapshotKeys != null) {
             deleteAllExcept(snapshotKeys);
@@ -125,7 +138,8 @@ final class ShardFullCopy implements AutoCloseable {
         if (preexistingRequest != null) {
             preexistingRequest.close();
         }
-        // another copy or process may have loaded a library
+        // Function libraries are reconciled only if this process is the target's sole writer, since another copy or
+        // process may have loaded some.
         if (!context.metadataKeys().isNamed() && context.options().member.isOnly()) {
             context.libraries()
                     .onSnapshotCopied(
@@ -133,7 +147,7 @@ final class ShardFullCopy implements AutoCloseable {
                             observer.libraries,
                             session.primaries().connections());
         }
-        int database = copy.facts().streamDatabase();
+        int database = copier.facts().streamDatabase();
         recordWriter.writeDurably(record.withSnapshotPosition(0)
                 .withPosition(record.replicationId(), record.offset(), database)
                 .withPhase(ShardRecord.Phase.CATCH_UP));
@@ -172,10 +186,10 @@ final class ShardFullCopy implements AutoCloseable {
         }
     }
 
-    private void copyFrom(SnapshotCopier copy, SnapshotFile snapshot, long resumePosition, Observer observer)
+    private void copyFrom(SnapshotCopier copier, SnapshotFile snapshot, long resumePosition, Observer observer)
             throws RetryLaterException, InterruptedException, IOException {
         try {
-            copy.run(resumePosition, observer);
+            copier.run(resumePosition, observer);
         } catch (TargetRefusedException e) {
             throw new OperatorNeededException(
                     new SnapshotInspector(snapshot).describeErrorAt(e.position(), String.valueOf(e.getMessage())), e);
@@ -186,7 +200,7 @@ final class ShardFullCopy implements AutoCloseable {
 
     /** Collects the keys and libraries of the snapshot, and records how far it has been copied. */
     private final class Observer implements SnapshotCopier.Callbacks {
-        private final SnapshotCopier copy;
+        private final SnapshotCopier copier;
         private final SnapshotFile snapshot;
         private final ShardRecordWriter recordWriter;
         private final @Nullable BitSet ownSlots;
@@ -195,12 +209,12 @@ final class ShardFullCopy implements AutoCloseable {
         private long lastCheckpointNanos = context.nowNanos();
 
         Observer(
-                SnapshotCopier copy,
+                SnapshotCopier copier,
                 SnapshotFile snapshot,
                 ShardRecordWriter recordWriter,
                 @Nullable BitSet ownSlots,
                 @Nullable KeyHashSet snapshotKeys) {
-            this.copy = copy;
+            this.copier = copier;
             this.snapshot = snapshot;
             this.recordWriter = recordWriter;
             this.ownSlots = ownSlots;
@@ -210,7 +224,7 @@ final class ShardFullCopy implements AutoCloseable {
         @Override
         public boolean acceptKey(int database, ByteBuffer key) {
             boolean isCopied = collect(database, key.duplicate());
-            if (isCopied && listsExpiringKeys && copy.currentKeyExpires()) {
+            if (isCopied && listsExpiringKeys && copier.currentKeyExpires()) {
                 DatabaseKey atTarget = context.selection().toTargetKey(new DatabaseKey(database, key));
                 if (!atTarget.isMetadataKey()) {
                     expiringKeys.add(atTarget);
@@ -240,7 +254,7 @@ final class ShardFullCopy implements AutoCloseable {
         @Override
         public void onAcknowledged(long position) throws RetryLaterException, InterruptedException {
             session.checkHealth(generation);
-            session.progress().onSnapshotProgress(position, snapshot.length(), copy.keysRead());
+            session.progress().onSnapshotProgress(position, snapshot.length(), copier.keysRead());
             if (context.nowNanos() - lastCheckpointNanos > CHECKPOINT_INTERVAL_NANOS) {
                 recordWriter.writeDurably(recordWriter.record().withSnapshotPosition(position));
                 lastCheckpointNanos = context.nowNanos();

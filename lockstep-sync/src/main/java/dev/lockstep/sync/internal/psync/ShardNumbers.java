@@ -61,8 +61,9 @@ record ShardNumbers(
     }
 
     /**
-     * Recognises each shard by its replication ID, otherwise by its slots. A shard without a record is new, and has no slots as far as the
-     * streams have been applied. A recorded shard that is gone may have had writes that never arrived.
+     * Matches shards to records by replication ID, and otherwise by the largest overlap of slots. A shard without a record is new, and gets
+     * only the slots that no record lists. If a recorded shard with slots is gone, some of its writes may never have arrived, so the
+     * records are unusable.
      */
     static ShardNumbers of(List<Shard> shards, List<ShardRecord> records, Member member) {
         if (records.isEmpty()) {
@@ -130,8 +131,8 @@ record ShardNumbers(
     }
 
     /**
-     * Assigns each slot to the shard whose record lists it. A copy that takes over a slot records it at once, and the former holder's
-     * record lists it too for a while. If two records list a slot, its present owner must be one of them.
+     * Assigns each slot to the shard whose record lists it. After a migration, the records of both shards list the slot for a while. It
+     * then goes to its current owner, which must be one of them. A slot in no record also goes to its owner.
      */
     private static ShardNumbers assignSlots(
             List<Shard> shards, Map<Integer, Shard> numbered, Set<ShardRecord> records, Member member) {

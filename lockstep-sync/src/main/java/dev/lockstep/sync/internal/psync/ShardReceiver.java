@@ -39,16 +39,18 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
     private volatile @Nullable Generation refusedGeneration;
 
     private volatile String lastError = "";
-    /** Why the last snapshot did not arrive; empty once one has. Outlasts the start of the next try. */
+    /**
+     * Why the last snapshot did not arrive; empty once one has. Unlike {@code lastError}, it is not cleared when the next attempt starts.
+     */
     private volatile String snapshotError = "";
 
     private volatile boolean snapshotArriving;
     private volatile @Nullable String stopReason;
 
-    /** @param source makes the source, with this object as its listener */
-    ShardReceiver(Spool spool, Function<SourceListener, PsyncSource> source) {
+    /** @param sourceFactory creates the replication connection, with this object as its listener */
+    ShardReceiver(Spool spool, Function<SourceListener, PsyncSource> sourceFactory) {
         this.spool = spool;
-        this.source = source.apply(this);
+        this.source = sourceFactory.apply(this);
     }
 
     /** The generation from which the copy resumes, and how. */

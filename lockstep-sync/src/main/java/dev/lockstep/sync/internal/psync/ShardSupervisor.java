@@ -71,31 +71,35 @@ final class ShardSupervisor {
         }
     }
 
-    /** Starts a copy for each new shard that owns or imports slots. One without any may be about to become a replica. */
+    /**
+     * Starts a copy for each new shard that owns or imports slots. A node without slots is ignored, since it may be about to become a
+     * replica.
+     */
     private void startNewShards() throws InterruptedException {
         List<Shard> shards = copier.shards();
         if (shards.stream().allMatch(copier::isCopying)) {
             return;
         }
-        // A member follows few of the shards, and asks the others only while one of its slots is leaving.
+        // One of several members copies only a few shards, so it queries the other shards only while one of its slots
+        // is migrating.
         boolean mayBeImporting = context.options().member.isOnly();
         for (Shard shard : shards) {
-            mayBeImporting = mayBeImporting || (!shard.slots().isEmpty() && hasOpenSlots(shard));
+            mayBeImporting = mayBeImporting || (!shard.slots().isEmpty() && hasMovingSlots(shard));
         }
         for (Shard shard : shards) {
-            if (!copier.isCopying(shard) && (!shard.slots().isEmpty() || (mayBeImporting && hasOpenSlots(shard)))) {
+            if (!copier.isCopying(shard) && (!shard.slots().isEmpty() || (mayBeImporting && hasMovingSlots(shard)))) {
                 copier.addShard(shard);
             }
         }
     }
 
-    private boolean hasOpenSlots(Shard shard) throws InterruptedException {
-        SourceNodes.SlotsAtPosition view = view(shard.name());
+    private boolean hasMovingSlots(Shard shard) throws InterruptedException {
+        SourceNodes.SlotsAtPosition view = readSlots(shard.name());
         return view != null && !view.slots().isStable();
     }
 
     /** Null if the shard cannot be asked. */
-    private SourceNodes.@Nullable SlotsAtPosition view(String shard) throws InterruptedException {
+    private SourceNodes.@Nullable SlotsAtPosition readSlots(String shard) throws InterruptedException {
         try {
             return nodes.readSlots(shard);
         } catch (RetryLaterException | SlotsMovedException e) {
@@ -105,9 +109,9 @@ final class ShardSupervisor {
         }
     }
 
-    /** Whether a shard has none of a member's slots any more, and the target holds all that it has done to them. */
+    /** Whether the shard has none of this member's slots any more, and all its writes have been applied to the target. */
     private boolean hasOnlyOtherMembersSlots(ShardCopy copy) throws InterruptedException {
-        SourceNodes.SlotsAtPosition view = context.options().member.isOnly() ? null : view(copy.shard());
+        SourceNodes.SlotsAtPosition view = context.options().member.isOnly() ? null : readSlots(copy.shard());
         return view != null
                 && view.slots().ownedOrImporting().isEmpty()
                 && copier.awaitDrained(copy, view.position().offset(), TimeUnit.MILLISECONDS.toNanos(POLL_MILLIS));

@@ -38,6 +38,7 @@ final class SlotCoverage {
         long appliedOffset = -1;
         boolean delaysExpiry = true;
 
+        /** The offsets, by shard number, that this shard's copy is waiting for; null if it is not waiting. */
         @Nullable
         Map<Integer, Long> awaitedOffsets;
 
@@ -84,7 +85,7 @@ final class SlotCoverage {
         return holders[slot];
     }
 
-    /** None for a shard that has just left. */
+    /** Returns the slots that a shard holds; empty if the shard has just been removed. */
     synchronized BitSet slots(int shardNumber) {
         ShardState state = states.get(shardNumber);
         return state == null ? new BitSet() : (BitSet) state.slots.clone();

@@ -110,6 +110,8 @@ final class SlotGate {
             }
         }
         slots.removeIf(slot -> !selection.hasSourceSlot(slot));
+        // Deletions in slots that the shard has given up only remove leftovers, and are decided separately. Null means
+        // that this case does not apply.
         MovedSlotDecision removal = onlyDeletes
                         && slots.stream().allMatch(slot -> coverage.hasTransferred(shardNumber, slot))
                 ? MovedSlotDecision.ofRemoval(
@@ -126,7 +128,10 @@ final class SlotGate {
         return !isStaleRestore(unit);
     }
 
-    /** A migration that failed halfway leaves a stale copy of a key that the other shard still has. */
+    /**
+     * Whether the unit imports a key that the slot's holder still has. Such a RESTORE-ASKING comes from a migration that failed halfway,
+     * and its value is stale.
+     */
     private boolean isStaleRestore(ReplicationUnit unit) throws RetryLaterException, InterruptedException {
         if (unit.commandCount() != 1 || ReplicatedCommand.of(unit.command(0)) != ReplicatedCommand.RESTORE_ASKING) {
             return false;
@@ -138,7 +143,7 @@ final class SlotGate {
                 && nodes.hasKey(coverage.shardName(holder), args.bytes(1));
     }
 
-    /** Whether the last unit waited so long that the units after it are late. */
+    /** Whether the last admission took so long that the copy now lags. */
     boolean hasWaitedLong() {
         return lastWaitNanos
                 > LONG_WAIT_NANOS

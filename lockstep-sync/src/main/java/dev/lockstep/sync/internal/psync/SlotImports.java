@@ -31,9 +31,9 @@ final class SlotImports {
     private static final RespCommand NO_OP = RespCommand.of("PING");
 
     /**
-     * How a move ends.
+     * The result of an import.
      *
-     * @param offset the end of the unit that says so
+     * @param offset the end offset of the unit with the end marker
      */
     record Outcome(boolean succeeded, long offset) {}
 
@@ -53,7 +53,7 @@ final class SlotImports {
         boolean delaysExpiry();
     }
 
-    private final ImportCallbacks copy;
+    private final ImportCallbacks callbacks;
     /** The moves that have begun and not ended, each with the slots whose commands are skipped. */
     private final Map<String, BitSet> skippedSlotsByImport = new HashMap<>();
     /** The slots of failed moves. Valkey replicates the removal of what it had imported. */
@@ -62,11 +62,11 @@ final class SlotImports {
     private long importStartOffset;
     private long importEndOffset = -1;
 
-    SlotImports(ImportCallbacks copy) {
-        this.copy = copy;
+    SlotImports(ImportCallbacks callbacks) {
+        this.callbacks = callbacks;
     }
 
-    /** Whether the caller must have applied all earlier units before it passes this one to {@link #rewrite}. */
+    /** Whether the unit has an import marker. If so, the caller must apply all earlier units before passing it to {@link #rewrite}. */
     static boolean hasEvent(ReplicationUnit unit) {
         for (int i = 0; i < unit.commandCount(); i++) {
             if (SlotImportEvent.isEvent(unit.command(i))) {
@@ -99,13 +99,16 @@ final class SlotImports {
         return appliedOffset < importEndOffset ? Math.min(appliedOffset, importStartOffset) : appliedOffset;
     }
 
+    /**
+     * Returns the command to apply in place of a marker: a flush of the slots at the start of a successful import, and otherwise a no-op.
+     */
     private RespCommand replacement(SlotImportEvent event, ReplicationUnit unit)
             throws RetryLaterException, InterruptedException, IOException {
         boolean canFollow = switch (event.kind()) {
             case BEGUN, LEAVING -> true;
             case SUCCEEDED -> skippedSlotsByImport.remove(event.name()) != null;
             case FAILED -> {
-                skippedSlotsByImport.remove(event.name()); // without its beginning, the gate has checked its commands
+                skippedSlotsByImport.remove(event.name()); // if the start was missed, SlotGate has checked its commands
                 yield true;
             }
             case OTHER -> !skippedSlotsByImport.isEmpty();
@@ -121,12 +124,14 @@ final class SlotImports {
 
     private RespCommand begin(SlotImportEvent event, ReplicationUnit unit)
             throws RetryLaterException, InterruptedException, IOException {
-        if (!copy.delaysExpiry()) {
-            // What follows will be applied late. So end this session: a new one writes expiry times with grace.
+        if (!callbacks.delaysExpiry()) {
+            // The following commands will be applied late. So force a reconnect, after which the copy extends expiry
+            // times.
             throw new RetryLaterException(
                     "the shard imports whole slots at once, and its copy waits for the end of that");
         }
-        Outcome outcome = copy.awaitOutcome(event.name(), unit);
+        Outcome outcome = callbacks.awaitOutcome(event.name(), unit);
+        // Overlapping imports share the start offset of the first.
         importStartOffset = unit.startOffset() < importEndOffset ? importStartOffset : unit.startOffset();
         importEndOffset = Math.max(importEndOffset, outcome.offset());
         BitSet slots = SlotRange.toSet(event.slots());
@@ -135,7 +140,7 @@ final class SlotImports {
             failedSlots.or(slots);
             return NO_OP;
         }
-        copy.takeOver(slots);
+        callbacks.takeOver(slots);
         skippedSlotsByImport.put(event.name(), new BitSet());
         failedSlots.andNot(slots);
         return event.flushCommand();
@@ -153,7 +158,7 @@ final class SlotImports {
         }
         boolean isDelete = command == ReplicatedCommand.DEL || command == ReplicatedCommand.UNLINK;
         if (skippedSlotsByImport.values().stream().anyMatch(slots -> slots.get(slot))
-                || (isDelete && !copy.coversSlot(slot))) {
+                || (isDelete && !callbacks.coversSlot(slot))) {
             return true;
         }
         failedSlots.clear(slot); // the slot now arrives by an ordinary migration

@@ -25,8 +25,10 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks, 
     private final SlotTakeover takeover;
     private final SlotGate slotGate;
     private final BooleanSupplier isStopped;
+    // Null until set: the generation (the buffered snapshot and stream) once the copy has resumed, and the others once
+    // it applies the stream.
     private @Nullable Generation generation;
-    private @Nullable StreamApplier copy;
+    private @Nullable StreamApplier applier;
     private @Nullable ApplyPlanner planner;
     private @Nullable CatchUp catchUp;
 
@@ -73,9 +75,9 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks, 
         this.generation = generation;
     }
 
-    void setStream(StreamApplier copy, ApplyPlanner planner, CatchUp catchUp) {
+    void setStream(StreamApplier applier, ApplyPlanner planner, CatchUp catchUp) {
         this.catchUp = catchUp;
-        this.copy = copy;
+        this.applier = applier;
         this.planner = planner;
     }
 
@@ -86,19 +88,24 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks, 
         }
         session.checkHealth(generation);
         publishProgress();
-        if (copy != null && generation != null) {
-            copy.releaseOverLimit();
+        if (applier != null && generation != null) {
+            // The awaited shard may need the shared memory for large commands.
+            applier.releaseOverLimit();
             // The lag grows while the copy waits.
             session.progress()
                     .onStreamProgress(
-                            copy.consistentOffset(), copy.appliedOffset(), generation.endOffset(), copy.unitCount());
+                            applier.consistentOffset(),
+                            applier.appliedOffset(),
+                            generation.endOffset(),
+                            applier.unitCount());
         }
     }
 
     /** Shows this copy's progress to the copies of the other shards. */
     void publishProgress() {
-        if (copy != null) {
-            coverage.setAppliedOffset(session.shardNumber(), copy.appliedOffset(), !recordWriter.isLive());
+        if (applier != null) {
+            // The last argument: unless the copy is live (caught up), its expiry times may have grace.
+            coverage.setAppliedOffset(session.shardNumber(), applier.appliedOffset(), !recordWriter.isLive());
         }
     }
 

@@ -15,9 +15,10 @@ public final class SlotPartitioner {
     private SlotPartitioner() {}
 
     /**
-     * The slots of each member: those of the shards whose numbers it {@link Member#owns owns}. Member 0 also gets those without a shard.
+     * Returns the slots of each member, by member index. Shards are numbered, and a member gets the slots of the shards whose numbers it
+     * {@link Member#owns owns}. Member 0 also gets the slots that no shard has.
      *
-     * @param records none, or records that {@link #coverWholeShards}
+     * @param records the shards' progress records from the target; either empty, or such that {@link #coverWholeShards} is true
      */
     public static List<List<SlotRange>> partition(int memberCount, List<Shard> shards, List<ShardRecord> records) {
         ShardNumbers numbers = ShardNumbers.of(shards, records, Member.ONLY);

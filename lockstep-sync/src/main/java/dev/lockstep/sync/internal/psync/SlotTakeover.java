@@ -49,7 +49,7 @@ final class SlotTakeover {
     private final SlotCoverage coverage;
     private final SourceNodes nodes;
     private final LongSupplier nanoClock;
-    private final TakeoverCallbacks copy;
+    private final TakeoverCallbacks callbacks;
 
     /** The slots on which every unit (command or transaction) up to {@code admittedOffset} may be applied. */
     private BitSet admittedSlots = new BitSet();
@@ -58,12 +58,16 @@ final class SlotTakeover {
     private long lastReconcileNanos;
 
     SlotTakeover(
-            int shardNumber, SlotCoverage coverage, SourceNodes nodes, LongSupplier nanoClock, TakeoverCallbacks copy) {
+            int shardNumber,
+            SlotCoverage coverage,
+            SourceNodes nodes,
+            LongSupplier nanoClock,
+            TakeoverCallbacks callbacks) {
         this.shardNumber = shardNumber;
         this.coverage = coverage;
         this.nodes = nodes;
         this.nanoClock = nanoClock;
-        this.copy = copy;
+        this.callbacks = callbacks;
     }
 
     /**
@@ -76,7 +80,7 @@ final class SlotTakeover {
         if (offset <= admittedOffset && slots.stream().allMatch(admittedSlots::get)) {
             return;
         }
-        long receivedOffset = copy.receivedOffset();
+        long receivedOffset = callbacks.receivedOffset();
         MovedSlotDecision.Views views = readViews(slots);
         for (int slot : slots) {
             if (MovedSlotDecision.of(views, slot) == MovedSlotDecision.ORDER_UNKNOWN) {
@@ -91,9 +95,9 @@ final class SlotTakeover {
     }
 
     /**
-     * Takes over slots that the shard has imported at once, once the former holders' copies have applied everything on them.
+     * Takes over the slots of an atomic slot import, after the former holders' copies have applied all their commands on them.
      *
-     * @throws SlotsMovedException if they have moved on since
+     * @throws SlotsMovedException if the slots have migrated again since
      */
     void takeOverImported(BitSet slots) throws RetryLaterException, InterruptedException {
         long startNanos = nanoClock.getAsLong();
@@ -107,7 +111,7 @@ final class SlotTakeover {
                 throw new SlotsMovedException("slots that source shard " + coverage.shardName(shardNumber)
                         + " imported at once moved on before the copy had followed them");
             } else {
-                Thread.sleep(GOSSIP_MILLIS); // the former owner hears of the change a moment later
+                Thread.sleep(GOSSIP_MILLIS); // the former owner learns of the change by gossip
             }
         }
     }
@@ -133,7 +137,7 @@ final class SlotTakeover {
 
     /** Asks the shard's primary, and the primaries of the shards that held the slots which it owns or imports. */
     private MovedSlotDecision.Views readViews(Set<Integer> moreSlots) throws RetryLaterException, InterruptedException {
-        copy.checkHealth();
+        callbacks.checkHealth();
         SlotView ownView = readOwnView();
         BitSet slots = ownView.ownedOrImporting();
         moreSlots.forEach(slots::set);
@@ -156,7 +160,7 @@ final class SlotTakeover {
         long startNanos = nanoClock.getAsLong();
         try {
             while (!coverage.await(shardNumber, offsets, nanoClock, POLL_NANOS)) {
-                copy.checkHealth();
+                callbacks.checkHealth();
                 if (nanoClock.getAsLong() - startNanos > RECHECK_NANOS) {
                     LOG.debug(
                             "Source shard {} waits to take over slots until other shards reach the offsets {}",
@@ -204,9 +208,9 @@ final class SlotTakeover {
         }
         admittedSlots = ordered;
         if (!gained.isEmpty()) {
-            copy.onSlotsGained(gained, mayHaveGrace);
+            callbacks.onSlotsGained(gained, mayHaveGrace);
             coverage.transfer(gained, shardNumber);
-            if (mayHaveGrace && !copy.delaysExpiry()) {
+            if (mayHaveGrace && !callbacks.delaysExpiry()) {
                 throw new RetryLaterException("slots came from a shard that had not caught up");
             }
         }
@@ -246,12 +250,12 @@ final class SlotTakeover {
             }
         }
         for (SourceNodes.SlotsAtPosition other : holderViews.values()) {
-            // Such a shard has yet to replicate the removal of the keys, which must not come after this shard's
-            // snapshot.
-            SlotView itsSlots = other.slots();
+            // A former owner that does not know of the migration yet will still replicate the deletion of the slot's
+            // keys. That must not be applied after this shard's snapshot.
+            SlotView otherView = other.slots();
             if (ownView.owned().stream()
-                    .anyMatch(
-                            slot -> itsSlots.owned().get(slot) && !itsSlots.migratesOrMigratedTo(slot, ownView.id()))) {
+                    .anyMatch(slot ->
+                            otherView.owned().get(slot) && !otherView.migratesOrMigratedTo(slot, ownView.id()))) {
                 throw new RetryLaterException("a source shard has not heard yet that its slots have moved");
             }
         }
@@ -260,9 +264,9 @@ final class SlotTakeover {
     }
 
     /**
-     * Checks a new shard before it makes its snapshot, which would hold only a part of an import.
+     * Checks a new shard before it makes its snapshot, which would hold only a part of a running import.
      *
-     * @throws RetryLaterException if it imports whole slots at once
+     * @throws RetryLaterException if an atomic slot import is running
      */
     void checkNoImport() throws RetryLaterException, InterruptedException {
         if (RunningImports.existAt(nodes, coverage.shardName(shardNumber))) {

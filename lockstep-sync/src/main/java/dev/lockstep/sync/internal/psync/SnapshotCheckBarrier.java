@@ -13,7 +13,12 @@ import java.util.function.BooleanSupplier;
  */
 final class SnapshotCheckBarrier {
 
-    /** @param isFinal whether the shard has passed for good once {@code passes} was true */
+    /**
+     * A shard that the barrier waits for.
+     *
+     * @param passes whether the shard is ready now
+     * @param isFinal whether the shard stays ready once {@code passes} has been true; otherwise it is tested at every poll
+     */
     private record PendingShard(String shard, BooleanSupplier passes, boolean isFinal) {}
 
     private final Map<Integer, PendingShard> pendingByNumber = new TreeMap<>();

@@ -30,6 +30,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class SnapshotChecks {
 
+    /** The recorded phases which show that the copy has been live (caught up with the source) before. */
     private static final Set<ShardRecord.Phase> AFTER_LIVE = Set.of(ShardRecord.Phase.LIVE, ShardRecord.Phase.BEHIND);
 
     private static final long POLL_MILLIS = 20;
@@ -39,7 +40,9 @@ final class SnapshotChecks {
 
     private final CopySession session;
     private final CopyContext context;
+    /** The snapshot to check, buffered on disk with the stream that follows it. Abandoning it makes the copy request a new one. */
     private final Generation generation;
+
     private final SnapshotCheckBarrier barrier;
 
     SnapshotChecks(CopySession session, Generation generation, SnapshotCheckBarrier barrier) {
@@ -56,11 +59,11 @@ final class SnapshotChecks {
     void run(@Nullable ShardRecord stored) throws RetryLaterException, InterruptedException {
         SnapshotFile snapshot = generation.snapshot();
         if (snapshot != null) {
-            SnapshotInspector keys = new SnapshotInspector(snapshot);
-            if (!checkLoss(stored, keys) && !context.options().allowsEmptySource) {
-                checkSourceHasKeys(keys);
+            SnapshotInspector inspector = new SnapshotInspector(snapshot);
+            if (!checkLossUnlessAccepted(stored, inspector) && !context.options().allowsEmptySource) {
+                checkSourceHasKeys(inspector);
             }
-            checkValuesFit(keys);
+            checkValuesFit(inspector);
         }
         if (stored != null) { // before a first copy, the preflight has looked at all shards
             checkNoConflicts();
@@ -97,8 +100,11 @@ final class SnapshotChecks {
         session.checkHealth(generation);
     }
 
-    /** Returns whether the user has accepted a loss, however large. */
-    private boolean checkLoss(@Nullable ShardRecord stored, SnapshotInspector keys)
+    /**
+     * If the copy has been live before, checks that the source has not lost its data since. Returns true if the check was skipped because
+     * the user accepts any loss.
+     */
+    private boolean checkLossUnlessAccepted(@Nullable ShardRecord stored, SnapshotInspector inspector)
             throws RetryLaterException, InterruptedException {
         SourceLossGuard guard = session.lossGuard();
         SourceProcess primaryWhenLive = guard.primaryWhenLive(session.shardNumber());
@@ -112,11 +118,10 @@ final class SnapshotChecks {
         }
         if (hasRecordedLoss || !isSameSource(stored, primaryWhenLive)) {
             try {
-                guard.check(session.shardNumber(), "with a new history", suspectShard(keys));
+                guard.check(session.shardNumber(), "with a new history", missingKeyCounter(inspector));
             } catch (SourceLostDataException e) {
-                session.source()
-                        .abandon(
-                                generation, "the source has lost its data"); // it may have them again at the next start
+                // the source may have its data back at the next start
+                session.source().abandon(generation, "the source has lost its data");
                 throw e;
             }
         }
@@ -140,14 +145,14 @@ final class SnapshotChecks {
         return true;
     }
 
-    private SourceLossGuard.SuspectShard suspectShard(SnapshotInspector keys) {
+    private SourceLossGuard.SuspectShard missingKeyCounter(SnapshotInspector inspector) {
         return new SourceLossGuard.SuspectShard() {
             @Override
             public TargetSweep.KeyCount countKeys() throws RetryLaterException, InterruptedException {
                 KeyHashSet snapshotKeys = context.newBoundedKeySet();
                 TargetSweep.KeyCount sum = new TargetSweep.KeyCount(0, 0);
                 do {
-                    readSnapshot(() -> keys.forEach((database, key) -> {
+                    readSnapshot(() -> inspector.forEach((database, key) -> {
                         DatabaseKey atTarget = context.selection().toTargetKey(new DatabaseKey(database, key));
                         snapshotKeys.add(atTarget.database(), atTarget.name());
                     }));
@@ -165,10 +170,10 @@ final class SnapshotChecks {
     }
 
     /** An empty source is usually the wrong one, or has lost its data. So it empties the target only if the user asked for that. */
-    private void checkSourceHasKeys(SnapshotInspector keys) throws RetryLaterException, InterruptedException {
+    private void checkSourceHasKeys(SnapshotInspector inspector) throws RetryLaterException, InterruptedException {
         long metadataKeyCount;
         try {
-            metadataKeyCount = keys.countIfOnlyMetadataKeys();
+            metadataKeyCount = inspector.countIfOnlyMetadataKeys();
         } catch (IOException e) {
             throw session.spoolReadFailure(generation, e);
         }
@@ -180,15 +185,15 @@ final class SnapshotChecks {
             session.source().abandon(generation, "the source was empty");
             throw new RetryLaterException("the source was empty, and has keys now, which are asked for");
         }
-        passBarrier(); // it may stay empty, and has no value to refuse
+        passBarrier(); // an empty shard must not block the other shards
         session.progress().onSourceEmpty();
         throw RetryLaterException.emptySource();
     }
 
     /** Fails if the target cannot hold some value, before the copy has replaced any key of the target. */
-    private void checkValuesFit(SnapshotInspector keys) throws RetryLaterException, InterruptedException {
+    private void checkValuesFit(SnapshotInspector inspector) throws RetryLaterException, InterruptedException {
         BitSet slots = session.slots().get();
-        readSnapshot(() -> keys.requireTargetSupportsAllValues(
+        readSnapshot(() -> inspector.requireTargetSupportsAllValues(
                 context.targetFormat(),
                 new ModuleTypeProbe(session.primaries(), context.selection()),
                 context.allowedLosses(),

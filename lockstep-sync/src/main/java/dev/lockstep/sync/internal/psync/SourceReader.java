@@ -79,8 +79,8 @@ final class SourceReader implements AutoCloseable {
                     database = key.database();
                     commands.add(RespCommand.select(database));
                 }
-                // This deletes a key that has expired. Within the transaction, the deletion would come after the
-                // value's offset.
+                // Reading the key before MULTI makes the server delete it if it has expired. Inside the transaction,
+                // that deletion would be replicated after the offset that INFO reports.
                 commands.add(node.expiryQuery().commandFor(key.bytes()));
                 commands.add(RespCommand.of("MULTI"));
                 commands.add(RespCommand.of(ascii("DUMP"), key.bytes()));
@@ -119,13 +119,16 @@ final class SourceReader implements AutoCloseable {
         return keys.isEmpty() ? keys : KeyConflicts.existingKeys(nodes.connectionTo(shard), database, keys);
     }
 
-    /** See {@link KeyConflicts#find}. */
+    /** Describes the keys that the selection's mapping would merge into one; null if there are none. */
     @Nullable
     String findMappingConflicts(KeySelection selection) throws RetryLaterException, InterruptedException {
         return KeyConflicts.find(nodes.connectionTo(shard), selection);
     }
 
-    /** Whether a hash has none of these fields now, or is not there at all; false if the user may not ask. One answer for each. */
+    /**
+     * Returns for each hash whether all of its given fields are missing now, as they are if the key does not exist. An error reply, such as
+     * NOPERM, gives false.
+     */
     List<Boolean> areFieldsMissing(List<DatabaseKey> keys, List<Set<ByteBuffer>> fields)
             throws RetryLaterException, InterruptedException {
         List<RespCommand> commands = new ArrayList<>();

@@ -5,7 +5,10 @@ import java.util.concurrent.TimeUnit;
 
 /** Explains to the user why the copy of a shard does not become live (catch up with its source). Confined to one thread. */
 final class StallDetector {
-    /* A copy that gains on the source has no problem. The texts have no figures that change, since each new text is logged. */
+    /* Before it is LIVE, a copy works off the stream's backlog (stage DELAYING), resets the expiry times that it extended meanwhile
+     * (RESTORING), and copies keys that may differ again (REPAIRING).
+     *
+     * A copy whose backlog shrinks is not stalled. The messages have no changing numbers, since each new text is logged. */
 
     private static final long CHECK_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(10);
     /** Stages that end by themselves are reported only after this time. */
@@ -21,13 +24,13 @@ final class StallDetector {
 
     private long lastLiveNanos;
     private long lastCheckNanos;
-    private long backlogBytes;
-    private long crossSlotNanos;
+    private long lastBacklogBytes;
+    private long lastCrossSlotNanos;
     private String lastReason = "";
 
     /** @param nowNanos monotonic nanoseconds */
     StallDetector(long backlogBytes, long nowNanos) {
-        this.backlogBytes = backlogBytes;
+        this.lastBacklogBytes = backlogBytes;
         this.lastLiveNanos = nowNanos;
         this.lastCheckNanos = nowNanos;
     }
@@ -43,8 +46,8 @@ final class StallDetector {
             return lastReason;
         }
         lastCheckNanos = nowNanos;
-        backlogBytes = state.backlogBytes();
-        crossSlotNanos = state.crossSlotNanos();
+        lastBacklogBytes = state.backlogBytes();
+        lastCrossSlotNanos = state.crossSlotNanos();
         return lastReason;
     }
 
@@ -59,7 +62,7 @@ final class StallDetector {
                     : "the copy reads keys again that may have expired too early in the target, and is live after that";
         }
         if (!stream.isStreaming()) {
-            return ""; // the connection to the source has the reason
+            return ""; // the replication connection reports its own problem
         }
         if (stream.isKeepingUp()) {
             return stream.slotsSettled()
@@ -68,10 +71,11 @@ final class StallDetector {
                     : "slots of the source shard are moving, and the copy is live after that."
                             + " If no resharding runs, close them with redis-cli --cluster fix";
         }
-        if (state.backlogBytes() < backlogBytes) {
+        if (state.backlogBytes() < lastBacklogBytes) {
             return "";
         }
-        return 2 * (state.crossSlotNanos() - crossSlotNanos) > nowNanos - lastCheckNanos
+        // Blame cross-slot commands if they took more than half of the time since the last check.
+        return 2 * (state.crossSlotNanos() - lastCrossSlotNanos) > nowNanos - lastCheckNanos
                 ? "the copy does not keep up: each command across slots, such as RENAME or LMOVE, takes up to three"
                         + " round trips to the target. Give its keys one hash tag, or run sync near the target"
                 : "the copy does not keep up: the source writes faster than the target takes it."

@@ -37,7 +37,9 @@ import org.jspecify.annotations.Nullable;
  * all slots have passed. Confined to one thread.
  */
 final class StreamApplier {
-    /* Units are read ahead, and wait in the queues of their slots until they are sent.
+    /* Each batch of units is read, rewritten for slot imports, mapped to the target's key names, planned, and added to the queues of its
+     * target slots, from which it is sent. Each slot stores a checkpoint, the offset that it has applied. After a reconnect (a new
+     * session), the stream is replayed and a slot skips the units up to its checkpoint.
      *
      * A cross-slot command, such as RENAME, must find its slots as the source had them. So all earlier commands are applied to these slots
      * first. If one of its keys is suspect (may differ, and will be copied again), the command is skipped, and the keys that it would write
@@ -65,19 +67,21 @@ final class StreamApplier {
     private final TargetNodes primaries;
     private final MemoryBudget memory;
     private final CommandStream stream;
+    /** This shard's part of the heap that all shards share for very large commands. */
     private final LargeCommandBudget.Reservation reservation;
-    private final ShardReceiver source;
+
+    private final ShardReceiver receiver;
     private final TransactionSender sender;
     private final SuspectKeys suspectKeys;
 
     private final Inspector inspector;
     private final FlushGuard flushGuard;
-    private final @Nullable SlotGate gate;
+    private final @Nullable SlotGate slotGate;
     private final UnknownCommandResolver unknownCommands;
     private final ChangedKeyReporter sharedChangeReporter;
     private final KeyChangeNotifier changedKeys = new KeyChangeNotifier();
     private final ChangedKeyReporter shardChangeReporter;
-    private final KeyTranslator mapping;
+    private final KeyTranslator translator;
     private final LongSupplier nanoClock;
     /** The database that is selected from an offset on. */
     private final TreeMap<Long, Integer> databaseByOffset = new TreeMap<>();
@@ -90,7 +94,7 @@ final class StreamApplier {
 
     /**
      * @param record where in the stream to begin
-     * @param gate holds back units of other shards' slots; null if the source has no slots
+     * @param slotGate holds back units on migrating slots; null if the source is not a cluster
      */
     StreamApplier(
             CopySession session,
@@ -102,9 +106,9 @@ final class StreamApplier {
             SuspectKeys suspectKeys,
             Inspector inspector,
             FlushGuard flushGuard,
-            @Nullable SlotGate gate) {
+            @Nullable SlotGate slotGate) {
         CopyContext context = session.context();
-        this.mapping = new KeyTranslator(session.reader(), context.selection());
+        this.translator = new KeyTranslator(session.reader(), context.selection());
         this.planner = planner;
         this.crossSlots =
                 new CrossSlotApplier(session.primaries(), session.slots(), context.selection(), context.libraries());
@@ -112,7 +116,7 @@ final class StreamApplier {
         this.memory = context.memory();
         this.stream = stream;
         this.reservation = reservation;
-        this.source = session.source();
+        this.receiver = session.source();
         stream.setGrowthLimit((bytes, waitNanos) ->
                 reservation.growTo(2L * bytes, waitNanos)); // the unit is copied out of the buffer
         this.sender = sender;
@@ -120,7 +124,7 @@ final class StreamApplier {
         this.suspectKeys = suspectKeys;
         this.inspector = inspector;
         this.flushGuard = flushGuard;
-        this.gate = gate;
+        this.slotGate = slotGate;
         this.unknownCommands = new UnknownCommandResolver(session.reader(), context.warnings());
         this.sharedChangeReporter = new ChangedKeyReporter(context.changedKeys(), context.selection());
         this.shardChangeReporter = new ChangedKeyReporter(changedKeys, context.selection());
@@ -158,7 +162,7 @@ final class StreamApplier {
 
     /** The latest offset from which a later session may read the stream. */
     long resumeOffset() {
-        return gate == null ? appliedOffset() : gate.imports().resumeOffset(appliedOffset());
+        return slotGate == null ? appliedOffset() : slotGate.imports().resumeOffset(appliedOffset());
     }
 
     /** Notifies its listeners of the keys of each unit that is queued. */
@@ -193,7 +197,7 @@ final class StreamApplier {
         sender.sendAndReceive(freeBytes > 0 && !unitReader.isExhausted());
         reservation.shrinkTo(Math.max(
                 2L * stream.extraBufferBytes(), queue.heapBytes() - memory.bytesPerShard(MemoryBudget.Use.QUEUE)));
-        if (queue.isEmpty() && stream.hasPartialUnit() && !source.isStreaming()) {
+        if (queue.isEmpty() && stream.hasPartialUnit() && !receiver.isStreaming()) {
             releaseOverLimit();
         }
     }
@@ -206,7 +210,7 @@ final class StreamApplier {
     /** Rewrites the units of an import of whole slots, before anything else sees them. */
     private void rewriteAndEnqueue(List<ReplicationUnit> batch)
             throws RetryLaterException, InterruptedException, IOException {
-        if (gate == null) {
+        if (slotGate == null) {
             enqueueWithFlushGuard(batch);
             return;
         }
@@ -217,7 +221,7 @@ final class StreamApplier {
                 rewritten = new ArrayList<>();
                 drain();
             }
-            rewritten.add(gate.imports().rewrite(unit));
+            rewritten.add(slotGate.imports().rewrite(unit));
         }
         enqueueAll(rewritten);
     }
@@ -238,7 +242,7 @@ final class StreamApplier {
 
     private void enqueueAll(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException {
         if (!units.isEmpty()) {
-            List<ReplicationUnit> mapped = mapping.toTarget(units);
+            List<ReplicationUnit> mapped = translator.toTarget(units);
             unknownCommands.prefetchKeys(mapped);
             inspector.inspect(mapped);
             sender.persistSuspectKeys();
@@ -258,8 +262,8 @@ final class StreamApplier {
         sender.drain(null);
     }
 
-    /** @param atSource the same unit with the source's names, whose slots the gate needs */
-    private void enqueue(ReplicationUnit unit, ReplicationUnit atSource)
+    /** @param sourceUnit the same unit under the source's key names, which determine its source slots */
+    private void enqueue(ReplicationUnit unit, ReplicationUnit sourceUnit)
             throws RetryLaterException, InterruptedException {
         unitCount++;
         enqueuedOffset = unit.endOffset();
@@ -277,13 +281,13 @@ final class StreamApplier {
         if (planner.isSendTimeUnknown()) {
             suspectKeys.addKeysWithRelativeExpiry(unit);
         }
-        if (gate != null && !gate.usesOnlyOwnSlots(atSource) && !isAlreadyApplied(unit, plan)) {
+        if (slotGate != null && !slotGate.usesOnlyOwnSlots(sourceUnit) && !isAlreadyApplied(unit, plan)) {
             drain();
-            if (!gate.awaitAdmission(atSource)) {
+            if (!slotGate.awaitAdmission(sourceUnit)) {
                 queue.add(unit.endOffset(), Map.of());
                 return;
             }
-            if (!planner.delaysExpiry() && gate.hasWaitedLong()) {
+            if (!planner.delaysExpiry() && slotGate.hasWaitedLong()) {
                 throw new RetryLaterException("what waited for another source shard is late now");
             }
         }
@@ -306,7 +310,7 @@ final class StreamApplier {
         }
     }
 
-    /** Marks the keys of an unknown command as suspect, so that they are read again at the source. */
+    /** Marks the keys of an unknown command as suspect, so that they are copied again. Returns false if the source cannot name the keys. */
     private boolean onUnknownCommand(int database, RespCommand command)
             throws RetryLaterException, InterruptedException {
         List<byte[]> keys = unknownCommands.keys(command);
@@ -314,7 +318,7 @@ final class StreamApplier {
             return false;
         }
         if (ReplicatedCommand.of(command) == null) { // its arguments still have the source's key names
-            keys = mapping.targetNames(keys);
+            keys = translator.targetNames(keys);
         }
         sharedChangeReporter.report(database, keys);
         shardChangeReporter.report(database, keys);
@@ -329,7 +333,10 @@ final class StreamApplier {
                 && plan.commandsBySlot().keySet().stream().allMatch(slot -> queue.hasApplied(slot, unit.endOffset()));
     }
 
-    /** A command that its slot holds already is not sent, so no reply will check it. */
+    /**
+     * Reports the commands that their slots applied in an earlier session. They are not sent again, so no reply will show whether they
+     * worked.
+     */
     private void reportReplayed(long offset, Map<Integer, List<TargetCommand>> bySlot) {
         if (!queue.mayHaveApplied(offset)) {
             return;
@@ -345,6 +352,7 @@ final class StreamApplier {
         StepOffsets steps = new StepOffsets();
         int stepsLeft = plan.steps().size();
         for (ApplyPlan.Step step : plan.steps()) {
+            // Reserve MAX_PARTS_PER_STEP offsets for each step, just below the unit's end.
             steps.offset = unit.endOffset() - (long) StepOffsets.MAX_PARTS_PER_STEP * stepsLeft-- - 1;
             if (step instanceof ApplyPlan.Step.SlotLocal local) {
                 reportReplayed(++steps.offset, local.bySlot());
@@ -380,8 +388,9 @@ final class StreamApplier {
     }
 
     /**
-     * The parts of a unit's steps. Each has its own offset within the unit, counted from the unit's end, so it does not depend on
-     * how the bytes arrived. A unit has many more bytes than parts.
+     * Commits a unit that is applied in several steps. A step has up to two parts, each a write to one slot. Every part needs its own
+     * checkpoint, so it gets an artificial offset within the unit, which has many more bytes than parts. The offsets count back from the
+     * unit's end, so they do not depend on how the bytes arrived.
      */
     private final class StepOffsets implements CrossSlotApplier.PartCommitter {
         static final int MAX_PARTS_PER_STEP = 2;

@@ -45,21 +45,24 @@ final class StreamFollower {
     private final CopyContext context;
     private final ShardRecordWriter recordWriter;
     private final Generation generation;
-    private final @Nullable SlotMigrationCoordinator gate;
+    private final @Nullable SlotMigrationCoordinator migrations;
     private final Owner owner;
 
-    /** @param gate null if the source has no slots */
+    /**
+     * @param generation the shard's snapshot and replication stream, buffered on disk
+     * @param migrations null if the source is not a cluster
+     */
     StreamFollower(
             CopySession session,
             ShardRecordWriter recordWriter,
             Generation generation,
-            @Nullable SlotMigrationCoordinator gate,
+            @Nullable SlotMigrationCoordinator migrations,
             Owner owner) {
         this.session = session;
         this.context = session.context();
         this.recordWriter = recordWriter;
         this.generation = generation;
-        this.gate = gate;
+        this.migrations = migrations;
         this.owner = owner;
     }
 
@@ -74,19 +77,22 @@ final class StreamFollower {
                 session.primaries()::nodeOf);
         session.store().readCheckpoints(record).forEach(queue::restoreCheckpoint);
         suspectKeys.setAppliedOffset(record.offset());
+        // In phase CATCH_UP, right after a full copy, all expiry times are still extended, so no key can have expired
+        // in the target.
         suspectKeys.restore(
                 session.suspectKeyStore().read(context.selection()), record.phase() != ShardRecord.Phase.CATCH_UP);
         session.reader().measureRoundTripTime();
         LateWriteDetector lateWrites = new LateWriteDetector(session, expiries, suspectKeys);
         ApplyPlanner planner = new ApplyPlanner(
                 new CommandAdapter(
-                        context.shape(),
+                        context.targetCapabilities(),
                         context.targetFormat(),
                         new AllowedLosses(context.allowedLosses(), context.warnings())),
                 context.selection(),
                 context.wallClockMillis(),
                 generation.arrivals());
         planner.keepInDatabaseZero(context.fence()::keys);
+        // XCLAIM behaves differently before Redis 7.0.
         if (session.reader().isRedisBefore7()) {
             planner.expectClaimsOfDeletedEntries();
         } else if (!context.targetFormat().supports(RdbFormat.REDIS_7)) {
@@ -108,9 +114,9 @@ final class StreamFollower {
                 suspectKeys,
                 catchUp,
                 flushGuard,
-                gate == null ? null : gate.slotGate());
-        if (gate != null) {
-            gate.setStream(applier, planner, catchUp);
+                migrations == null ? null : migrations.slotGate());
+        if (migrations != null) {
+            migrations.setStream(applier, planner, catchUp);
         }
         try (reservation) {
             follow(applier, catchUp, suspectKeys, lateWrites);
@@ -123,20 +129,22 @@ final class StreamFollower {
             throws RetryLaterException, InterruptedException, IOException {
         DurableOffset durable =
                 new DurableOffset(session.replicaWait(), recordWriter.record().offset(), context.nowNanos());
-        KeyRepair repair = new KeyRepair(session, applier, suspectKeys, lateWrites, recordWriter, gate);
+        KeyRepair repair = new KeyRepair(session, applier, suspectKeys, lateWrites, recordWriter, migrations);
         StallDetector stallDetector =
                 new StallDetector(generation.endOffset() - applier.appliedOffset(), context.nowNanos());
-        boolean slotsSettled = gate == null;
-        boolean guardArmed = false;
+        boolean slotsSettled = migrations == null;
+        boolean lossGuardArmed = false;
         ApplyDelayTracker applyDelay = new ApplyDelayTracker(generation.endOffset(), context::nowNanos);
         ApplyDelayTracker repairDelay =
                 new ApplyDelayTracker(generation.endOffset(), context::nowNanos, MAX_REPAIR_LAG);
         while (!owner.isStopped()) {
-            if (catchUp.isLive() && !guardArmed) {
+            // Once the copy is live, a source that loses its data must not empty the target.
+            if (catchUp.isLive() && !lossGuardArmed) {
                 session.armLossGuard();
-                guardArmed = true;
+                lossGuardArmed = true;
             }
-            // After a start, the record only says that an earlier process was live.
+            // After a restart, the stored phase LIVE only describes the earlier process, so it is not reported until
+            // the stream arrives.
             if (recordWriter.phase() != ShardRecord.Phase.LIVE
                     || session.source().isStreaming()) {
                 session.progress().setPhase(recordWriter.phase());
@@ -144,10 +152,10 @@ final class StreamFollower {
             lateWrites.enableIfHighLatency();
             applier.applyAvailable(catchUp.mayWaitForStream());
             session.checkHealth(generation);
-            if (gate != null) {
-                gate.publishProgress();
-                slotsSettled = gate.takeover().isReconcileDue(RECONCILE_INTERVAL_NANOS)
-                        ? gate.takeover().reconcile()
+            if (migrations != null) {
+                migrations.publishProgress();
+                slotsSettled = migrations.takeover().isReconcileDue(RECONCILE_INTERVAL_NANOS)
+                        ? migrations.takeover().reconcile()
                         : slotsSettled;
             }
             suspectKeys.setAppliedOffset(applier.appliedOffset());
@@ -182,6 +190,8 @@ final class StreamFollower {
                 catchUp.goLive();
                 owner.onCaughtUp();
             }
+            // Store the offset that the replicas have confirmed as the resume point, and free the buffered stream
+            // before it.
             if (durable.poll(applier.resumeOffset(), context.nowNanos())) {
                 applier.awaitSuspectKeysStored();
                 recordWriter.write(recordWriter

@@ -54,7 +54,7 @@ final class SuspectKeys {
     private static final Logger LOG = LoggerFactory.getLogger(SuspectKeys.class);
 
     /** In order of insertion, each with the applied offset at that time. */
-    private final Map<DatabaseKey, Long> keys = new LinkedHashMap<>();
+    private final Map<DatabaseKey, Long> offsetBySuspectKey = new LinkedHashMap<>();
 
     private long appliedOffset;
     private final List<DatabaseKey> unpersisted = new ArrayList<>();
@@ -105,9 +105,9 @@ final class SuspectKeys {
         for (Report next = reports.poll(); next != null; next = reports.poll()) {
             DatabaseKey key = next.key();
             Set<ByteBuffer> before = fields.get(key);
-            boolean isWhole = next.fields() == null || (keys.containsKey(key) && before == null);
+            boolean isWhole = next.fields() == null || (offsetBySuspectKey.containsKey(key) && before == null);
             add(key);
-            if (!isWhole && keys.containsKey(key)) {
+            if (!isWhole && offsetBySuspectKey.containsKey(key)) {
                 Set<ByteBuffer> all = new HashSet<>(before == null ? Set.of() : before);
                 all.addAll(next.fields());
                 fields.put(key, all);
@@ -124,10 +124,10 @@ final class SuspectKeys {
     /** @throws DivergenceException if there are too many */
     void add(DatabaseKey key) {
         fields.remove(key);
-        if (selection.selectsUserKey(key) && keys.putIfAbsent(key, appliedOffset) == null) {
+        if (selection.selectsUserKey(key) && offsetBySuspectKey.putIfAbsent(key, appliedOffset) == null) {
             unpersisted.add(key);
             long maxKeys = maxKeys();
-            if (keys.size() > maxKeys) {
+            if (offsetBySuspectKey.size() > maxKeys) {
                 throw new DivergenceException("more than " + maxKeys + " keys would have to be copied one by one"
                         + (maxKeys < MAX_KEYS ? ". A larger heap (-Xmx) has room for more" : ""));
             }
@@ -140,12 +140,12 @@ final class SuspectKeys {
 
     /** How many optional keys may be added, so that there are at most {@code wanted} in total and half of the capacity stays free. */
     int spareCapacity(int wanted) {
-        return (int) Math.min(wanted, maxKeys() / 2) - keys.size();
+        return (int) Math.min(wanted, maxKeys() / 2) - offsetBySuspectKey.size();
     }
 
     /**
-     * Handles a command that its slot held before this session, so its reply may never have been checked. A renewal may have missed
-     * its key.
+     * Handles a replayed command, which its slot applied before a reconnect, so that its reply may never have been checked. A command that
+     * renews an expiry time may have come after the key expired, so its keys become suspect.
      */
     void onReplayed(int database, RespCommand args) {
         ReplicatedCommand command = ReplicatedCommand.of(args);
@@ -172,8 +172,8 @@ final class SuspectKeys {
     }
 
     /**
-     * Handles a unit that an earlier session has applied in steps. If the user has excluded keys since, the unit has other steps now,
-     * and the checkpoints no longer say which of them are done.
+     * Handles a replayed unit that was applied in several steps before a reconnect. If the user has excluded keys since, the unit splits
+     * into other steps now, and the stored offsets no longer show which are done. So with any exclusion, all its keys become suspect.
      */
     void onReplayedInSteps(ReplicationUnit unit) {
         if (!selection.filter().exclude().isEmpty()) {
@@ -186,7 +186,7 @@ final class SuspectKeys {
     /** If a command uses a suspect key, adds the keys that it writes, and returns true. */
     boolean propagate(int database, RespCommand args) {
         ReplicatedCommand command = ReplicatedCommand.of(args);
-        if (keys.isEmpty() || command == null) {
+        if (offsetBySuspectKey.isEmpty() || command == null) {
             return false;
         }
         if (command == ReplicatedCommand.SWAPDB) {
@@ -218,20 +218,20 @@ final class SuspectKeys {
     }
 
     /** After a SWAPDB, a key that is suspect in one of the two databases is suspect in both. */
-    private void swap(int one, int otherDatabase) {
-        for (DatabaseKey key : List.copyOf(keys.keySet())) {
-            if (key.database() == one || key.database() == otherDatabase) {
-                add(new DatabaseKey(key.database() == one ? otherDatabase : one, key.name()));
+    private void swap(int database, int otherDatabase) {
+        for (DatabaseKey key : List.copyOf(offsetBySuspectKey.keySet())) {
+            if (key.database() == database || key.database() == otherDatabase) {
+                add(new DatabaseKey(key.database() == database ? otherDatabase : database, key.name()));
             }
         }
     }
 
     private boolean contains(int database, RespCommand args, int keyIndex) {
-        return keys.containsKey(new DatabaseKey(database, args.view(keyIndex)));
+        return offsetBySuspectKey.containsKey(new DatabaseKey(database, args.view(keyIndex)));
     }
 
     boolean contains(DatabaseKey key) {
-        return keys.containsKey(key);
+        return offsetBySuspectKey.containsKey(key);
     }
 
     private static List<DatabaseKey> keysOf(int database, RespCommand args) {
@@ -253,7 +253,7 @@ final class SuspectKeys {
     }
 
     boolean isEmpty() {
-        return keys.isEmpty();
+        return offsetBySuspectKey.isEmpty();
     }
 
     /** Records that the target has the stream up to this offset, except for the suspect keys. */
@@ -263,19 +263,19 @@ final class SuspectKeys {
 
     /** The offset up to which the target has everything, including the suspect keys. */
     long consistentOffset() {
-        return keys.isEmpty()
+        return offsetBySuspectKey.isEmpty()
                 ? appliedOffset
-                : Math.min(appliedOffset, keys.values().iterator().next());
+                : Math.min(appliedOffset, offsetBySuspectKey.values().iterator().next());
     }
 
     List<DatabaseKey> oldest(int maxKeys) {
-        return keys.keySet().stream().limit(maxKeys).toList();
+        return offsetBySuspectKey.keySet().stream().limit(maxKeys).toList();
     }
 
     /** The key equals the source's again. */
     void markRepaired(DatabaseKey key) {
         fields.remove(key);
-        keys.remove(key);
+        offsetBySuspectKey.remove(key);
     }
 
     /**
@@ -287,8 +287,10 @@ final class SuspectKeys {
         renewalsMayHaveFailed = keysCouldExpire;
         Set<DatabaseKey> inTarget = Set.copyOf(stored);
         unpersisted.clear();
-        keys.keySet().stream().filter(key -> !inTarget.contains(key)).forEach(unpersisted::add);
-        stored.forEach(key -> keys.putIfAbsent(key, appliedOffset));
+        offsetBySuspectKey.keySet().stream()
+                .filter(key -> !inTarget.contains(key))
+                .forEach(unpersisted::add);
+        stored.forEach(key -> offsetBySuspectKey.putIfAbsent(key, appliedOffset));
         addReported();
     }
 
@@ -296,7 +298,7 @@ final class SuspectKeys {
     void clear() {
         reports.clear();
         fields.clear();
-        keys.clear();
+        offsetBySuspectKey.clear();
         unpersisted.clear();
     }
 

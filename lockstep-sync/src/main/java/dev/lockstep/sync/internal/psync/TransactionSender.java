@@ -32,7 +32,7 @@ final class TransactionSender {
     private static final int BATCH_BYTES = 512 << 10;
     private static final long REPLY_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
-    /** If all nodes are busy, only a reply lets it send. It then wakes just for the checks. */
+    /** The wait if nothing can be sent until a reply arrives. It only bounds the time between connection checks. */
     private static final long LONG_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     /** All transactions of a batch, or those up to the first that failed, which ends the session. */
@@ -47,7 +47,7 @@ final class TransactionSender {
     private final byte[] checkpointField;
     private final byte[] checkpointPrefix;
     private final List<TargetNode> nodes;
-    private final RespBuffer collected = new RespBuffer();
+    private final RespBuffer encodeBuffer = new RespBuffer();
     private final LinkedBlockingQueue<CompletedBatch> completedBatches = new LinkedBlockingQueue<>();
     private final Set<TargetNode> busyNodes = new HashSet<>();
 
@@ -157,15 +157,18 @@ final class TransactionSender {
         primary.throttleKeys(commands);
         ByteBuf out = primary.link().buffer((int) Math.min(bytes, Integer.MAX_VALUE));
         for (SentTransaction each : batch.sent) {
-            each.writeTo(collected, out, context.checkpointKey(each.slot()), checkpointField, checkpointPrefix);
+            each.writeTo(encodeBuffer, out, context.checkpointKey(each.slot()), checkpointField, checkpointPrefix);
             each.trackIfLarge(primary);
         }
-        collected.drainTo(out);
+        encodeBuffer.drainTo(out);
         busyNodes.add(primary);
         primary.send(out, replies, batch);
     }
 
-    /** The transactions that one node has got together. It wakes the copy's thread once. Confined to the event loop when it is sent. */
+    /**
+     * The transactions sent to one node together. It collects their outcomes, and wakes the copy's thread only once. Confined to the event
+     * loop after it is sent.
+     */
     private final class Batch implements Consumer<Reply> {
         final List<SentTransaction> sent;
         final Consumer<TransactionOutcome> onComplete = this::onComplete;

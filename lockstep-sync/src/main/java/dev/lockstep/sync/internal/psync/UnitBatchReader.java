@@ -21,11 +21,13 @@ import org.jspecify.annotations.Nullable;
 final class UnitBatchReader {
 
     private static final int BATCH_UNITS = 1_000;
-    /** A batch of a copy that is behind costs this many round trips. */
+    /**
+     * The round trips that one batch costs while the copy lags. With higher latency, the batch size grows by this factor more than usual.
+     */
     private static final int ROUND_TRIPS_PER_BATCH = 4;
 
     private static final int ROUND_TRIPS_PER_CROSS_SLOT = 3;
-    /** A batch ends once its commands across slots take this long, so that the copy sees its lag. */
+    /** A batch ends when its cross-slot commands are expected to take this long, so that the caller can check its lag in between. */
     private static final long MAX_CROSS_SLOT_MILLIS = 1_000;
 
     private final CommandStream stream;
@@ -69,6 +71,7 @@ final class UnitBatchReader {
                     - unit.startOffset()
                     + (long) ApplyQueue.COMMAND_OVERHEAD_BYTES * unit.commandCount();
             millisLeft -= millisPerCrossSlot == 0 ? 0 : millisPerCrossSlot * countCrossSlotCommands(unit);
+            // True while the batch has room. So it stays true only if the loop ends for lack of a next unit.
             isExhausted = units.size() < maxUnits && bytesLeft > 0 && millisLeft > 0;
             unit = isExhausted ? next(0) : null;
         }

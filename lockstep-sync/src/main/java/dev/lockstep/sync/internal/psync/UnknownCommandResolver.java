@@ -29,7 +29,10 @@ final class UnknownCommandResolver {
     /** The reply to COMMAND INFO. A server reports the default name even for a renamed command. */
     private record CommandInfo(String defaultName, KeyRange keyRange) {}
 
-    /** As the server counts: from 1, and a last one below 0 from the end. */
+    /**
+     * A command's key positions as in COMMAND INFO: the first argument is 1, a {@code first} of 0 means no keys, and a negative
+     * {@code last} counts from the end.
+     */
     private record KeyRange(int first, int last, int step, boolean hasMovableKeys) {}
 
     private static final KeyRange NO_KEYS = new KeyRange(0, 0, 0, false);
@@ -60,7 +63,10 @@ final class UnknownCommandResolver {
         return named;
     }
 
-    /** Asks in one round trip for what {@link #keys} would ask about each command of these units. */
+    /**
+     * Runs COMMAND GETKEYS for all unknown commands with movable keys in these units, in one round trip, and caches the replies for
+     * {@link #keys}.
+     */
     void prefetchKeys(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException {
         prefetchedKeys.clear();
         List<RespCommand> commands = new ArrayList<>();

@@ -76,9 +76,11 @@ final class BitmapBody implements PayloadBody {
         }
         ByteBuffer runFlags = readBytes(in, withRuns ? (count + 7) / 8 : 0);
         ByteBuffer containerHeaders = readBytes(in, 4 * count);
+        // Skip the header of container offsets, if there is one.
         readBytes(in, !withRuns || count >= MIN_CONTAINERS_WITH_OFFSET_HEADER ? 4 * count : 0);
         byte[] bits = new byte[CONTAINER_BYTES];
         for (int i = 0; i < count; i++) {
+            // Each container header has two 16-bit numbers: bits 16 to 31 of its offsets, and its cardinality minus 1.
             long first = (high << 16 | containerHeaders.getChar()) * CONTAINER_BYTES;
             decodeContainer(
                     in, withRuns && (runFlags.get(i / 8) >> (i % 8) & 1) == 1, containerHeaders.getChar() + 1, bits);

@@ -96,11 +96,13 @@ final class CollectionBody implements PayloadBody {
     private void writeElement(
             PayloadOutput out, LazyString name, @Nullable LazyString valueOrScore, long expireAtMillis)
             throws IOException, InterruptedException, RetryLaterException {
+        // Redis stores an expiry before the element, as 0 for none or 1 plus the difference to the earliest time.
+        // Valkey (HASH_2, SET_2) stores it after the element, as an absolute time or -1.
         if (usesRedisExpiryEncoding() && expireAtMillis == ElementReader.NO_EXPIRY) {
             out.writeLength(0);
         } else if (usesRedisExpiryEncoding()) {
-            out.writeWideLength(
-                    expireAtMillis - minExpiryMillis + 1); // so that its length does not depend on the earliest time
+            // fixed width: the counting pass does not know the minimum yet
+            out.writeWideLength(expireAtMillis - minExpiryMillis + 1);
         }
         name.writeTo(out);
         if (valueOrScore != null && targetType == RdbType.ZSET) {

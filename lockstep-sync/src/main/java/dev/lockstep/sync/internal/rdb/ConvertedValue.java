@@ -90,7 +90,10 @@ public final class ConvertedValue {
         }
     }
 
-    /** The same value with postponed expiry times of its hash fields; this object if the target gets no field expiry times. */
+    /**
+     * Returns the value with its hash fields' expiry times moved far into the future, so that they do not expire during a load; this object
+     * if the target's encoding has no field expiry.
+     */
     public ConvertedValue withFieldGrace(ProvisionalTimes times)
             throws IOException, InterruptedException, RetryLaterException {
         if (!FieldGrace.appliesTo(targetType)) {
@@ -103,7 +106,10 @@ public final class ConvertedValue {
         return delayed;
     }
 
-    /** One for each thing that the target does not get. They name no key, so that each can be shown once. */
+    /**
+     * Returns a warning for each part of the value that the target does not get. The texts name no key, so that duplicates can be
+     * suppressed.
+     */
     public List<String> warnings() {
         List<String> warnings = new ArrayList<>();
         body.losses().forEach(loss -> warnings.add(loss.warning()));
@@ -118,7 +124,7 @@ public final class ConvertedValue {
         return value.type() == RdbType.BITMAP ? RdbType.Family.OTHER : value.type().family;
     }
 
-    /** Passes the sizes of its strings to the receiver; see {@link ValueSize#measure}. */
+    /** Passes the size of each element to the receiver. Returns the number of payload bytes that belong to no element. */
     public long measure(ValueSize.Receiver receiver) throws IOException, InterruptedException, RetryLaterException {
         return ValueSize.measure(value, family(), receiver);
     }
@@ -170,8 +176,9 @@ public final class ConvertedValue {
         }
         try {
             if (targetType.isStream()) {
-                // A stream of Redis 5 has no counters.
-                // A server would compute wrong ones from a stream without messages.
+                // A stream's groups are restored first, without messages. The Redis 5 encoding has no lag counters,
+                // and a newer server would derive wrong ones from the empty stream. So the 7.0 encoding is used if the
+                // target reads it.
                 RdbType writtenType = targetType == RdbType.STREAM && target.supports(RdbType.STREAM_2.since())
                         ? RdbType.STREAM_2
                         : targetType;

@@ -43,7 +43,7 @@ public final class DumpPayload {
             return payload;
         }
         if (payload.length <= RestorePayload.FOOTER_BYTES) {
-            return withVersion(payload, RdbType.FUNCTION.since().version()); // no library at all
+            return withVersion(payload, RdbType.FUNCTION.since().version()); // a FUNCTION DUMP without libraries
         }
         if (Byte.toUnsignedInt(payload[0]) == FUNCTION) {
             RestoreEncoding encoding = RestoreEncoding.of(RdbType.FUNCTION, target);
@@ -103,7 +103,7 @@ public final class DumpPayload {
         T read() throws IOException, InterruptedException, RetryLaterException;
     }
 
-    /** Bytes in memory neither wait nor fail, so only damage can go wrong. */
+    /** Runs a read of an in-memory payload. No I/O can fail, so a read error is reported as a damaged payload. */
     static <T> T readInMemory(byte[] payload, PayloadRead<T> action) {
         try {
             return action.read();

@@ -47,7 +47,7 @@ final class ElementReader {
         void read() throws IOException, InterruptedException, RetryLaterException;
     }
 
-    /** A switch expression, so that the compiler names it when a type is missing. */
+    /** Returns the reader for the value's encoding. The switch has no default, so that a new type fails to compile. */
     private Reader reader() {
         return switch (value.type()) {
             case LIST, SET -> repeated(() -> receiver.onElement(readString(), null, NO_EXPIRY));
@@ -68,6 +68,7 @@ final class ElementReader {
             case ZSET_LISTPACK, HASH_LISTPACK -> () -> readPacked(PackedCursor.listpack(readBytes()), true, false);
             case HASH_LISTPACK_EX, SET_LISTPACK_EX ->
                 () -> {
+                    // The earliest expiry time, which is not needed.
                     window.skip(8);
                     readPacked(PackedCursor.listpack(readBytes()), value.type() == RdbType.HASH_LISTPACK_EX, true);
                 };
@@ -167,7 +168,10 @@ final class ElementReader {
         }
     }
 
-    /** Valkey writes -1 for never. Its time 0 would mean never here, so it becomes 1, which has passed too. */
+    /**
+     * Reads an expiry time of Valkey, which writes -1 for none. A time of 0 would equal {@link #NO_EXPIRY}, so it becomes 1, which is also
+     * in the past.
+     */
     private long readValkeyExpiryMillis() throws IOException, InterruptedException {
         long expireAtMillis = window.readLongLE();
         return expireAtMillis < 0 ? NO_EXPIRY : Math.max(1, expireAtMillis);

@@ -30,7 +30,7 @@ public record FormatGap(Set<Loss> losses, boolean lacksTypes, boolean lacksMetad
                 source.supports(RdbType.FUNCTION.since()) && !target.supports(RdbType.FUNCTION.since()));
     }
 
-    /** Whether a copy with these losses may stop at a value. */
+    /** Whether a copy may have to stop at some value, even though the user allows these losses. */
     public boolean mayRefuse(Set<Loss> allowedLosses) {
         return lacksTypes || lacksMetadata || lacksFunctions || !allowedLosses.containsAll(losses);
     }

@@ -17,6 +17,8 @@ final class Lzf {
         int to = 0;
         while (at < end) {
             int control = in[at++] & 0xff;
+            // A control byte below 32 starts a literal run. Otherwise its top 3 bits are a back-reference's length (7:
+            // continued in the next byte), and its low 5 bits are the high bits of the distance.
             if (control < 32) {
                 int run = control + 1;
                 if (run > end - at || run > length - to) {

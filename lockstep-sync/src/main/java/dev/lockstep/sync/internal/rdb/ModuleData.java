@@ -12,7 +12,10 @@ public final class ModuleData {
 
     /** The size of empty data: the field that says when to load it, and the end marker. */
     private static final int EMPTY_DATA_BYTES = 3;
-    /** The size of a single count of 0, which older releases of search write. For other modules a 0 may mean something. */
+    /**
+     * The size of data that consists of a single count of 0, which older versions of the search module write when they have nothing. For
+     * other modules a 0 may be meaningful.
+     */
     private static final int ZERO_COUNT_BYTES = 5;
 
     private ModuleData() {}

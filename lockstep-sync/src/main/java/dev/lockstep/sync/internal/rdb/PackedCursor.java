@@ -102,10 +102,15 @@ abstract class PackedCursor {
             int before = remaining();
             byte[] entry = entry(readUnsignedByte());
             int length = before - remaining();
+            // Skip the entry's trailing length field, which takes 1 to 5 bytes.
             skip(length < 128 ? 1 : length < 16_383 ? 2 : length < 2_097_151 ? 3 : length < 268_435_455 ? 4 : 5);
             return entry;
         }
 
+        /**
+         * Decodes an entry by its first byte. In order: a 7-bit integer, a string with a 6-bit length, a signed 13-bit integer, a string
+         * with a 12-bit length, and then a string with a 32-bit length and wider integers.
+         */
         private byte[] entry(int first) {
             if (first < 0x80) {
                 return toDecimal(first);
@@ -138,6 +143,8 @@ abstract class PackedCursor {
         byte[] next() {
             skip(readUnsignedByte() == 254 ? 4 : 0);
             int first = readUnsignedByte();
+            // The first byte is the encoding: a string with a 6-bit or 14-bit length, an immediate integer from 0 to
+            // 12, or one of the wider forms below.
             if (first < 0x40) {
                 return readBytes(first);
             } else if (first < 0x80) {

@@ -13,17 +13,17 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ProvisionalTimes {
 
-    /* Most times are moved later by a fixed span, the grace. For times just below the maximum the sum would be too large, so these are
-     * replaced by their rank. That needs all of them beforehand, and the checking pass over the files supplies them. Times above the
-     * maximum are late enough as they are. */
+    /* There are three ranges. A time up to maxMillis - 2 * graceMillis, which is the normal case, is moved later by graceMillis. A later
+     * time up to maxMillis has no room for that, so it is encoded by its rank among all such times, above maxMillis - graceMillis. The
+     * load's dry run collects those times before seal(). A time above maxMillis is late enough, and stays as it is. */
 
-    /** Redis takes no later time of a field from a client. */
+    /** The latest hash field expiry time that Redis accepts in a command. */
     private static final long MAX_FIELD_EXPIRY_MILLIS = (1L << 46) - 1;
 
     private final long graceMillis;
     private final long maxMillis;
 
-    /** A server before 7.0 reports a time only roughly, so the ranked ones lie this far apart. */
+    /** The distance between two encoded ranks, which is needed because a server before 7.0 reports expiry times only approximately. */
     private final long rankStepMillis;
 
     private final NavigableSet<Long> collectedMillis = new ConcurrentSkipListSet<>();
@@ -50,7 +50,10 @@ public final class ProvisionalTimes {
         return server.isValkey() || expireAtMillis <= MAX_FIELD_EXPIRY_MILLIS;
     }
 
-    /** The time to write. Until {@link #seal} it only learns which times there are. */
+    /**
+     * Returns the provisional time to write. Before {@link #seal}, a time that needs a rank is only collected, and the result is a
+     * placeholder.
+     */
     public long provisionalMillis(long expireAtMillis) {
         if (expireAtMillis > maxMillis) {
             return expireAtMillis;
@@ -62,7 +65,8 @@ public final class ProvisionalTimes {
             collectedMillis.add(expireAtMillis);
             return maxMillis;
         }
-        // A relative time of an old server is a little later than it was in the check.
+        // The time may not be found: an old server's relative TTL resolves to a slightly later time than in the dry
+        // run. It then gets the rank of the preceding time.
         int index = Arrays.binarySearch(rankedMillis, expireAtMillis);
         return maxMillis - graceMillis + rankStepMillis * (index < 0 ? -index - 1 : index + 1);
     }
@@ -73,12 +77,12 @@ public final class ProvisionalTimes {
         collectedMillis.clear();
     }
 
-    /** Whether {@link #provisionalMillis} writes such times in place of others. A true time may look like one too. */
+    /** Whether a time lies in the range of provisional times. A real time may lie there too. */
     public boolean isInProvisionalRange(long expireAtMillis) {
         return expireAtMillis >= graceMillis && expireAtMillis <= maxMillis;
     }
 
-    /** The true time for a provisional one, moved by so many milliseconds as far as a server takes that. */
+    /** Returns the real time for a provisional one, plus {@code shiftMillis}, capped at the maximum. */
     public long trueMillis(long provisionalMillis, long shiftMillis) {
         long[] all = Objects.requireNonNull(rankedMillis);
         long rank = Math.min(

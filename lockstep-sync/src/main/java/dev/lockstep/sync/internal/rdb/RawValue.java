@@ -162,6 +162,7 @@ public final class RawValue {
     }
 
     private String describePosition() {
+        // The supplier names this value only while the flag is set.
         isBeingRead = true;
         String description = positionDescription.get();
         isBeingRead = false;

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 public record RdbFormat(int version) {
 
     private static final int FIRST_VALKEY_VERSION = 80;
-    /** The latest version that both read. Valkey refuses later versions of Redis as foreign. */
+    /** The latest version that both Redis and Valkey read. Valkey refuses later versions of Redis. */
     private static final int LAST_COMMON = 11;
 
     public static final RdbFormat REDIS_7 = new RdbFormat(10);
@@ -79,7 +79,10 @@ public record RdbFormat(int version) {
         return isValkey() == since.isValkey() ? since.version <= version : isValkey() && since.version <= LAST_COMMON;
     }
 
-    /** Whether a snapshot of this version may hold what another introduced. Builds before Redis 8.12 had its types in 16. */
+    /**
+     * Whether a snapshot of this version may contain the types that {@code since} introduced. Unlike {@link #supports}, it allows for
+     * pre-release builds of Redis 8.12, which wrote the types of version 17 under version 16.
+     */
     boolean mayContain(RdbFormat since) {
         return supports(since) || (version == REDIS_8_12.version - 1 && since.equals(REDIS_8_12));
     }

@@ -5,7 +5,10 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** The type of a value in a snapshot, and how it is laid out: one type byte each. */
+/**
+ * The encodings of values in an RDB snapshot. Each constant has its type byte, the RDB version that introduced it (80 and above are
+ * Valkey's), its data type, and a description for messages.
+ */
 public enum RdbType {
     STRING(0, 1, Family.STRING, "a string"),
     LIST(1, 1, Family.LIST, "a list"),

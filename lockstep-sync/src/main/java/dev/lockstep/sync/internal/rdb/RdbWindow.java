@@ -21,7 +21,10 @@ final class RdbWindow {
 
     private static final int MAX_VALUE_WINDOW_BYTES = 64 << 10;
 
-    /** For a read into the heap, the JDK keeps as many bytes outside it for as long as the thread lives. */
+    /**
+     * Limits each read, because the JDK reads into the heap through a direct buffer of the same size, which it keeps for the thread's
+     * lifetime.
+     */
     private static final int READ_BYTES = 64 << 10;
 
     private final SnapshotBytes snapshot;

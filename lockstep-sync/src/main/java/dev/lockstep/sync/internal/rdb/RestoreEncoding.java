@@ -34,8 +34,8 @@ public record RestoreEncoding(
     }
 
     /**
-     * The types that the source's format may hold and the target refuses, or takes only without the times of their elements.
-     * Streams are not among them: few have what an older form lacks.
+     * Lists the types of the source's format that the target refuses, or accepts only without the expiry times of their elements. Streams
+     * are left out, since few of them use a feature that an older encoding lacks.
      */
     public static List<RestoreEncoding> refusals(RdbFormat source, RdbFormat target) {
         List<RestoreEncoding> refusals = new ArrayList<>();

@@ -27,7 +27,7 @@ public final class SnapshotMetadata {
         }
     }
 
-    /** @param moduleType null if it had nothing */
+    /** @param moduleType the type of the skipped module data; null if that data was empty */
     void addSkippedModuleType(@Nullable String moduleType) {
         if (moduleType != null && skippedModuleTypes.size() < MAX_ENTRIES) {
             skippedModuleTypes.add(moduleType);
@@ -47,7 +47,10 @@ public final class SnapshotMetadata {
         return format;
     }
 
-    /** The database that is selected where the stream after it begins. A replica's stream does not say that itself. */
+    /**
+     * The database that is selected at the start of the replication stream after this snapshot. A stream from a replica does not begin with
+     * a SELECT.
+     */
     public int streamDatabase() {
         return (int) Math.max(0, number("repl-stream-db", 0));
     }

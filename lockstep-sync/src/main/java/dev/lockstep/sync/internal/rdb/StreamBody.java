@@ -49,9 +49,10 @@ final class StreamBody implements PayloadBody {
         }
         long start = withMessages ? 0 : scanner.groupsPosition();
         if (!withMessages) {
-            // No nodes, a length of 0, the last ID 0-0, and the five counters.
-            // A server may refuse a group that has read more than the last counter says was added.
-            // XSETID sets the true number in the end.
+            // Write the header of an empty stream: no nodes, length 0 and last ID 0-0 (4 zeros). From STREAM_2 on, add
+            // the first and the highest deleted ID (4 more zeros), and the count of added entries. That count is made
+            // huge, because a server may refuse a group that has read more entries than were added. A final XSETID
+            // sets the real count.
             edits.add(new Edit(0, start, out -> {
                 out.writeZeros(targetType.isAtLeast(RdbType.STREAM_2) ? 8 : 4);
                 if (targetType.isAtLeast(RdbType.STREAM_2)) {
@@ -63,10 +64,13 @@ final class StreamBody implements PayloadBody {
             if (part.from() < start) {
                 continue;
             }
+            // Remove the fields that the target's encoding lacks. The only field that may have to be inserted is a
+            // group's count of entries read.
             if (!targetType.isAtLeast(part.since())) {
                 edits.add(new Edit(part.from(), part.to(), NOTHING));
             } else if (!value.type().isAtLeast(part.since())) {
-                edits.add(new Edit(part.from(), part.to(), out -> out.writeLength(-1))); // the server estimates it
+                // -1 is unknown, so the server estimates it
+                edits.add(new Edit(part.from(), part.to(), out -> out.writeLength(-1)));
             }
         }
         if (!targetType.isAtLeast(RdbType.STREAM_5)) {

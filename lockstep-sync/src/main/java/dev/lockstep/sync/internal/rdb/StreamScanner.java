@@ -15,7 +15,14 @@ final class StreamScanner {
     /** Bytes that the types before {@code since} lack. The range is empty if the stream itself has such an older type. */
     record Part(long from, long to, RdbType since) {}
 
-    /** A group with entries that XNACK released: the positions of its count of consumers, and of the count of those entries. */
+    /**
+     * A consumer group with pending entries that XNACK released.
+     *
+     * @param countFrom where the group's count of consumers begins
+     * @param countTo where that count ends
+     * @param consumers the value of that count
+     * @param idsPosition where the list of released IDs begins
+     */
     record Released(long countFrom, long countTo, long consumers, long idsPosition) {}
 
     private final RdbWindow window;
@@ -89,6 +96,7 @@ final class StreamScanner {
             skipNumbers(count);
             recordPart(from, RdbType.STREAM_2);
         } else if (count == 1) {
+            // The group has no counter of entries read. Record an empty range where a conversion can insert it.
             recordPart(window.position(), RdbType.STREAM_2);
         }
     }

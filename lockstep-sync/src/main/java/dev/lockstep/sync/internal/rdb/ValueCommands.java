@@ -78,11 +78,11 @@ final class ValueCommands {
     }
 
     /**
-     * Restores the groups first and adds the messages then. XCLAIM could not make a deleted message pending, and no command sets
-     * the times of a consumer.
+     * Restores the consumer groups first, and then adds the messages. The groups cannot be built by commands: XCLAIM cannot make a deleted
+     * message pending, and no command sets a consumer's times.
      *
-     * @param groups the payload of the stream without its messages
-     * @param hasCounters whether both the value and the target have those of Redis 7.0
+     * @param groups the RESTORE payload of the stream without its messages
+     * @param hasCounters whether both the value and the target have the stream counters of Redis 7.0
      */
     void buildStream(byte[] groups, boolean hasCounters) throws IOException, InterruptedException, RetryLaterException {
         commands.accept(List.of(ascii("RESTORE"), key, ascii("0"), groups));
@@ -110,7 +110,10 @@ final class ValueCommands {
         send("XSETID");
     }
 
-    /** A node begins with two counts and the fields of its first message. The IDs in it count from that of the node. */
+    /**
+     * Emits an XADD for each message in one listpack node of a stream. A node begins with two counts, the field names of its first message
+     * and a terminator. Message IDs are stored as differences to the node's ID.
+     */
     private void addStreamNode(long millis, long sequence, PackedCursor node)
             throws InterruptedException, RetryLaterException {
         node.next();

@@ -31,7 +31,10 @@ public final class ValueSize {
         }
     }
 
-    /** Gets each element. A string has one, and a stream's entries all get their average length. */
+    /**
+     * Receives the size of each element. A string value counts as one element, and every entry of a stream is reported with the average
+     * length.
+     */
     public interface Receiver {
         /**
          * @param hash of the name of a field or a member
@@ -73,7 +76,7 @@ public final class ValueSize {
                 }
             }
         } catch (OperatorNeededException | RdbDamageException e) {
-            // What was read so far is a lower bound too, and the target judges the value itself.
+            // The elements measured so far are still a lower bound. The target will accept or refuse the value itself.
         }
         return 0;
     }

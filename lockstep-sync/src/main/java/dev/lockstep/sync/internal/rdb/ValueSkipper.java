@@ -36,7 +36,7 @@ final class ValueSkipper {
         void skip() throws IOException, InterruptedException;
     }
 
-    /** A switch expression, so that the compiler names it when a type is missing. */
+    /** Returns the skipper for a type's layout. The switch has no default, so that a new type fails to compile. */
     private Part layout(RdbType type) {
         Part string = window::skipString;
         Part number = window::readLength;
@@ -72,7 +72,7 @@ final class ValueSkipper {
         };
     }
 
-    /** A count, and so many parts. Each has a byte at least, so that a wrong count ends where the snapshot does. */
+    /** A count followed by that many parts. Each part has at least one byte, so a corrupt count fails at the end of the snapshot. */
     private Part repeated(Part part) {
         return () -> {
             for (long left = window.readCount(); left > 0; left--) {
@@ -111,7 +111,10 @@ final class ValueSkipper {
         }
     }
 
-    /** Skips the names of a hash that brings its template along, and returns how many they are. */
+    /**
+     * Skips the field names of a template hash that stores them inline, as a listpack (form 0) or as separate strings (form 1). Returns
+     * their number.
+     */
     private long skipInlineNames() throws IOException, InterruptedException {
         long form = window.readLength();
         if (form == 0) {

@@ -118,8 +118,8 @@ public final class ChangeFeed implements AutoCloseable {
      * feed breaks or is closed first. It has no time limit.
      */
     public CompletableFuture<Void> fence() {
-        // A server sends its reports at the end of a turn of its event loop, after its reply to a PING of that turn. So
-        // it takes a second PING.
+        // A server sends notifications at the end of an event loop iteration, after its reply to a PING of the same
+        // iteration. So a second PING is needed.
         return ping().thenCompose(first -> ping());
     }
 
@@ -139,6 +139,8 @@ public final class ChangeFeed implements AutoCloseable {
                 return;
             }
             unanswered.add(reply);
+            // The first command switches the connection to raw input, which onBytes() decodes. So later commands tell
+            // the connection to expect 0 replies.
             if (streaming) {
                 ByteBuf request = link.buffer(64);
                 command.writeTo(request);

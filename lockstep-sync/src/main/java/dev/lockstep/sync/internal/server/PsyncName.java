@@ -48,7 +48,7 @@ public final class PsyncName {
         return name.strip();
     }
 
-    /** The name at this node. The methods that send or hide a name need it. */
+    /** Resolves the name for one node. Call {@link #command} and {@link #redact} on the result, since they ignore per-node names. */
     public PsyncName forNode(NodeAddress node) {
         return new PsyncName(byNode.getOrDefault(node, name), Map.of());
     }

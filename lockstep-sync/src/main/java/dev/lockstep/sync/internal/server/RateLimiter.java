@@ -24,7 +24,7 @@ public final class RateLimiter {
         this.nanoClock = nanoClock;
     }
 
-    /** Takes so many permits, and returns at about their turn. */
+    /** Takes the permits, and sleeps until about the time at which they are available. */
     public void acquire(long permits) throws InterruptedException {
         long waitNanos = reserve(permits);
         if (waitNanos >= MIN_SLEEP_NANOS) {
@@ -32,7 +32,7 @@ public final class RateLimiter {
         }
     }
 
-    /** Takes so many permits, and returns the nanoseconds until their turn. */
+    /** Takes the permits, and returns the nanoseconds until they are available. */
     public synchronized long reserve(long permits) {
         if (perSecond == 0) {
             return 0;

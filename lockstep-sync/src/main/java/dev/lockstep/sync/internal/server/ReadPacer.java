@@ -9,9 +9,11 @@ import java.util.function.LongSupplier;
  */
 final class ReadPacer {
 
-    /* Each read costs the same system calls and wakes the same threads on its way to the target, whether it brings one write or a hundred.
-     * The same writes from more shards come in smaller reads, so they would cost more. The time to the next tick grows with the reads since
-     * the last one, so it shrinks to nothing below 2,000 reads a second. A stream whose reads are large is never paused. */
+    /* Each socket read costs the same system calls and thread wake-ups, whether it brings one write or a hundred. When the same writes are
+     * spread over more shards, they arrive in smaller reads and cost more.
+     *
+     * The interval to the next tick is PAUSE_NANOS_PER_READ for each read since the last tick, so it shrinks to nothing below 2,000 reads
+     * per second. A stream whose reads are large is never paused. */
 
     static final long PAUSE_NANOS_PER_READ = TimeUnit.MICROSECONDS.toNanos(500);
 
@@ -25,7 +27,7 @@ final class ReadPacer {
 
     private final LongSupplier nanoClock;
     private long nextTickNanos;
-    private long reads;
+    private long readsSinceTick;
 
     /** @param nanoClock monotonic nanoseconds */
     ReadPacer(LongSupplier nanoClock) {
@@ -40,12 +42,13 @@ final class ReadPacer {
         }
         long nowNanos = nanoClock.getAsLong();
         if (nowNanos - nextTickNanos >= 0) {
+            // After an idle period, start again without a pause.
             nextTickNanos = nowNanos - nextTickNanos > MAX_PAUSE_NANOS
                     ? nowNanos
-                    : nowNanos + Math.min(MAX_PAUSE_NANOS, reads * PAUSE_NANOS_PER_READ);
-            reads = 0;
+                    : nowNanos + Math.min(MAX_PAUSE_NANOS, readsSinceTick * PAUSE_NANOS_PER_READ);
+            readsSinceTick = 0;
         }
-        reads++;
+        readsSinceTick++;
         return nextTickNanos - nowNanos < MIN_PAUSE_NANOS ? 0 : nextTickNanos - nowNanos;
     }
 }

@@ -82,7 +82,10 @@ final class ReplyDecoder {
         return null;
     }
 
-    /** Takes one of the replies that most writes get, by a single read; null if another one comes, or fewer than nine bytes. */
+    /**
+     * Decodes +OK, +QUEUED or a one-digit integer, the usual replies to writes, by comparing eight bytes as one long. Returns null for any
+     * other reply, or if fewer than nine bytes are readable.
+     */
     private static @Nullable Reply tryFastPath(ByteBuf in) {
         int at = in.readerIndex();
         if (in.writerIndex() - at <= Long.BYTES) {

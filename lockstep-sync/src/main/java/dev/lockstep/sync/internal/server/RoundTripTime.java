@@ -14,8 +14,8 @@ public record RoundTripTime(long millis) {
     private static final int MAX_BATCH_FACTOR = 8;
 
     /**
-     * The deployment with timeouts that a server on another continent can meet, unless the user has set them. The usual ones suit an
-     * application next to its servers: by them, a server 250 ms away never answers in time.
+     * Returns the deployment with timeouts that suit a server on another continent, unless the user has set them. The defaults are meant
+     * for an application next to its servers, and a server 250 ms away would always exceed them.
      */
     public static Deployment withWanTimeouts(Deployment deployment) {
         return deployment.toBuilder()

@@ -20,8 +20,8 @@ import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gives access to the servers of one deployment: tracks its topology, and opens connections to its nodes, on one event loop per core.
- * Thread-safe.
+ * Gives access to the servers of one deployment: tracks its topology, and opens connections to its nodes, on one event loop per core. A
+ * {@link ServerLink} is an asynchronous connection, and a {@link ServerConnection} is a blocking wrapper around one. Thread-safe.
  */
 public final class ServerAccess implements AutoCloseable {
 
@@ -31,7 +31,7 @@ public final class ServerAccess implements AutoCloseable {
     /** What {@code CLIENT LIST} shows for a connection that reads values of a source. */
     public static final String READER_CLIENT_NAME = "lockstep-source-reader";
 
-    /** Each has a selector and buffers of its own, and more would not be busy. */
+    /** Each event loop costs a selector and buffers, and more than this would be idle. */
     private static final int MAX_LOOPS = 16;
 
     /** What a caller wants to know from one server. */

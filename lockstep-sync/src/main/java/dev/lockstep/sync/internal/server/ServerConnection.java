@@ -29,7 +29,7 @@ public final class ServerConnection implements AutoCloseable {
     private static final RespCommand MULTI = RespCommand.of("MULTI");
     private static final RespCommand EXEC = RespCommand.of("EXEC");
 
-    /** How often within the timeout {@link #awaitAll} checks that bytes move. */
+    /** How many times per timeout {@link #awaitAll} checks whether any bytes were sent or received. */
     private static final int PROGRESS_CHECKS = 10;
 
     private static final int PAGE_KEYS = 1_000;
@@ -137,12 +137,13 @@ public final class ServerConnection implements AutoCloseable {
         if (!first.isEmpty()) {
             ByteBuf out = link.buffer(
                     first.stream().mapToInt(RespCommand::maxEncodedBytes).sum());
-            RespBuffer collected = new RespBuffer();
-            first.forEach(command -> command.writeTo(collected, out));
-            collected.drainTo(out);
+            RespBuffer encodeBuffer = new RespBuffer();
+            first.forEach(command -> command.writeTo(encodeBuffer, out));
+            encodeBuffer.drainTo(out);
             link.send(out, first.size(), replies::add);
         }
-        // Only call() fails when the connection is lost; send() would stay silent.
+        // The last command goes through call(), whose future fails if the connection is lost. send() would not report
+        // that.
         return link.call(commands.get(first.size())).thenApply(last -> {
             replies.add(last);
             return replies;

@@ -81,8 +81,10 @@ public final class ServerLink {
     private @Nullable RequestWrapper wrapper;
     private boolean isPaced;
     private long currentReadBytes;
-    private boolean wasUsed;
-    private boolean endsWithinRequest;
+    private boolean usedSinceIdleCheck;
+    /** Whether the last write expected no reply, and so may be only a part of a request, which a PING would corrupt. */
+    private boolean mayEndMidRequest;
+
     private boolean isInTransaction;
 
     private volatile boolean lost;
@@ -143,7 +145,7 @@ public final class ServerLink {
         return closedWithNothingPending;
     }
 
-    /** @param next for the requests that are sent from now on, none of which may be {@link #stream}; null for none */
+    /** Sets the wrapper for all further requests; null for none. {@link #stream} must not be used while a wrapper is set. */
     public void setRequestWrapper(@Nullable RequestWrapper next) {
         runOnLoop(() -> wrapper = next);
     }
@@ -158,7 +160,9 @@ public final class ServerLink {
         return channel.alloc().directBuffer(bytes);
     }
 
-    /** Sends one command. The future completes on the event loop with the reply, which may be an error, or fails with the loss. */
+    /**
+     * Sends one command. The future completes on the event loop with the reply, which may be an error, or fails if the connection is lost.
+     */
     public CompletableFuture<Reply> call(RespCommand command) {
         CompletableFuture<Reply> result = new CompletableFuture<>();
         runOnLoop(() -> {
@@ -178,7 +182,7 @@ public final class ServerLink {
         return result;
     }
 
-    /** As {@link #call}; after the loss the receiver is not called any more. */
+    /** Sends one command, and passes its reply to the receiver. The receiver is not called if the connection is lost. */
     public void sendCommand(RespCommand command, Consumer<Reply> receiver) {
         if (command.argEquals(0, "MULTI")) {
             send(encoded(command), 1, reply -> {
@@ -199,10 +203,10 @@ public final class ServerLink {
     }
 
     private void pingIfIdle() {
-        if (!wasUsed && !isInTransaction && !endsWithinRequest && expected.isEmpty() && rawReceiver == null) {
+        if (!usedSinceIdleCheck && !isInTransaction && !mayEndMidRequest && expected.isEmpty() && rawReceiver == null) {
             sendCommand(RespCommand.of("PING"), reply -> {});
         }
-        wasUsed = false;
+        usedSinceIdleCheck = false;
     }
 
     /**
@@ -237,11 +241,11 @@ public final class ServerLink {
     }
 
     private void pauseReadsIfDue() {
-        long nanos = isPaced && currentReadBytes > 0 ? pacer.pauseNanosAfter(currentReadBytes) : 0;
+        long pauseNanos = isPaced && currentReadBytes > 0 ? pacer.pauseNanosAfter(currentReadBytes) : 0;
         currentReadBytes = 0;
-        if (nanos > 0 && !lost) {
+        if (pauseNanos > 0 && !lost) {
             channel.config().setAutoRead(false);
-            loop.schedule(() -> channel.config().setAutoRead(true), nanos, TimeUnit.NANOSECONDS);
+            loop.schedule(() -> channel.config().setAutoRead(true), pauseNanos, TimeUnit.NANOSECONDS);
         }
     }
 
@@ -287,8 +291,8 @@ public final class ServerLink {
             requests.release();
             return;
         }
-        wasUsed = true;
-        endsWithinRequest = replies == null;
+        usedSinceIdleCheck = true;
+        mayEndMidRequest = replies == null;
         if (wrapper != null) {
             RequestWrapper.Wrapped wrapped = wrapper.wrap(requests, replies == null ? reply -> {} : replies.receiver);
             flush(

@@ -17,17 +17,18 @@ import org.jspecify.annotations.Nullable;
  * shard and vanish with the data. Confined to one thread.
  */
 public final class Canaries {
-    /* A flush of the target removes the canaries with everything else, and so does a server that restarts without its
-     * data. The checkpoints do not show such a loss: a slot without one looks like a slot that had no writes, and the
-     * next transaction recreates it. So each canary is written only once. Every 64th slot has one, so each node has
-     * some unless it owns very few slots.
+    /* A flush of the target, or a server that restarts without its data, removes the canaries with everything else. The per-slot
+     * checkpoints (applied stream offsets) cannot show such a loss: a slot without a checkpoint looks like a slot that had no writes, and
+     * the next transaction recreates it. That is why a canary is written only once. Every 64th slot has a canary, so each node has some
+     * unless it owns very few slots.
      *
-     * A server that restarts from an RDB or AOF without the latest writes still has its canaries. The shard's record is on another
-     * server, and still claims the lost writes. So the record is also written beside each canary, where it falls back together with
-     * the data. The copy resumes from the earliest of these records. The checkpoints say what other servers hold beyond that.
+     * A server that restarts from an outdated RDB or AOF file still has its canaries, while the shard's progress record, on another server,
+     * still claims the lost writes. So the record is also written beside each canary, where it is rolled back together with the data. The
+     * copy resumes from the earliest of these records, and the checkpoints show what other servers have beyond that.
      *
-     * A service that hides its replication ID may also keep the connections open through a failover. Later transactions then move
-     * the checkpoints past the writes that were lost. So there a canary holds only for the server that it was written to. */
+     * A service that hides its replication ID may keep connections open through a failover, and later transactions would then move the
+     * checkpoints past the lost writes. For such a service the canary's value includes the run IDs, so it becomes invalid when a server is
+     * replaced. */
 
     static final int SLOT_STRIDE = 64;
     private static final String DATA_LOST_MESSAGE =
@@ -108,12 +109,12 @@ public final class Canaries {
     }
 
     private CompletableFuture<List<Reply>> send(String command, String... arguments) {
-        String[] words = new String[2 + arguments.length];
-        words[0] = command;
-        System.arraycopy(arguments, 0, words, 2, arguments.length);
+        String[] args = new String[2 + arguments.length];
+        args[0] = command;
+        System.arraycopy(arguments, 0, args, 2, arguments.length);
         return primaries.sendToSlots(slots, slot -> {
-            words[1] = primaries.metadataKeys().checkpointKey(slot);
-            return RespCommand.of(words);
+            args[1] = primaries.metadataKeys().checkpointKey(slot);
+            return RespCommand.of(args);
         });
     }
 

@@ -25,8 +25,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state that all source shards of one copy share: the options, the access to the target, its lease, the memory budget and the clocks.
- * Thread-safe.
+ * The state that all source shards of one copy share: the options, the access to the target, the lease (the lock in the target that admits
+ * one writer), the memory budget and the clocks. A load of files uses it too. Thread-safe.
  */
 public final class CopyContext {
 
@@ -39,7 +39,7 @@ public final class CopyContext {
     private final FunctionLibraries libraries = new FunctionLibraries();
     private final KeyChangeNotifier changedKeys = new KeyChangeNotifier();
     private final RepairRequests repairRequests = new RepairRequests();
-    private final LargeKeyFailures stuckKeys = new LargeKeyFailures();
+    private final LargeKeyFailures largeKeyFailures = new LargeKeyFailures();
     private final PendingWipe pendingWipe = new PendingWipe();
     private final PreexistingKeys preexistingKeys = new PreexistingKeys();
     private final MemoryBudget memory = new MemoryBudget(Runtime.getRuntime().maxMemory());
@@ -108,11 +108,11 @@ public final class CopyContext {
     }
 
     TargetNode newUnconnectedNode(NodeAddress node, RequestBudget requestBudget) {
-        return new TargetNode(node, requestBudget, nanoClock, timeout, throttle, stuckKeys);
+        return new TargetNode(node, requestBudget, nanoClock, timeout, throttle, largeKeyFailures);
     }
 
-    public TargetCapabilities shape() {
-        return Objects.requireNonNull(facts).shape();
+    public TargetCapabilities targetCapabilities() {
+        return Objects.requireNonNull(facts).capabilities();
     }
 
     public RdbFormat targetFormat() {
@@ -126,8 +126,8 @@ public final class CopyContext {
                 : ExpiryQuery.ABSOLUTE;
     }
 
-    public int databases() {
-        return shape().databaseCount();
+    public int databaseCount() {
+        return targetCapabilities().databaseCount();
     }
 
     /** A random id for a full copy. */
@@ -159,6 +159,7 @@ public final class CopyContext {
         return changedKeys;
     }
 
+    /** The keys that have been requested to be copied again. */
     public RepairRequests repairRequests() {
         return repairRequests;
     }
@@ -212,10 +213,12 @@ public final class CopyContext {
         return lease;
     }
 
+    /** Keeps writes that are still in flight on old connections from being applied late. */
     public Fence fence() {
         return fence;
     }
 
+    /** The emptying of the target by {@code --existing wipe}, if that is still to be done. */
     public PendingWipe pendingWipe() {
         return pendingWipe;
     }
@@ -224,8 +227,8 @@ public final class CopyContext {
         return preexistingKeys;
     }
 
-    public LargeKeyFailures stuckKeys() {
-        return stuckKeys;
+    public LargeKeyFailures largeKeyFailures() {
+        return largeKeyFailures;
     }
 
     public Duration timeout() {

@@ -11,8 +11,8 @@ import java.util.Map;
 
 /**
  * Records in a target which processes should be copying into it, so that a backup of that target can distinguish a crashed copy from a
- * finished one. A copy may be split among several processes, its members, each of which renews a lease key. The fields are in the
- * checkpoint hash of slot 0, where older releases ignore them.
+ * finished one. A target has either one unnamed copy or several named ones. A copy may be split among several processes, its members, each
+ * of which renews an expiring lease key. The fields are in the copy's checkpoint hash of slot 0, where older releases ignore them.
  */
 public final class CopyLiveness {
 
@@ -22,9 +22,11 @@ public final class CopyLiveness {
     private static final String RUNNING_FIELD_PREFIX = "RUNNING:";
 
     /**
-     * A process that has begun to copy, and has neither finished nor cut over.
+     * A process that has begun to copy, and has neither finished nor cut over (handed the target to the application).
      *
-     * @param hasLease false also for a lease that is running out, which a restarted process takes over without a gap
+     * @param metadataKeys identifies the copy
+     * @param hasLease whether more than half of the lease's time is left. Mere existence would hide a crash, since a restarted process
+     *     takes over an expiring lease without a gap
      */
     public record Writer(MetadataKeys metadataKeys, Member member, boolean hasLease) {}
 
@@ -62,7 +64,7 @@ public final class CopyLiveness {
             MetadataKeys metadataKeys = new MetadataKeys(name);
             if (!node.call("HGETALL", metadataKeys.recordsKey())
                     .elements()
-                    .isEmpty()) { // a cut-over removes them first
+                    .isEmpty()) { // a cut-over deletes the copy's records first
                 writers.addAll(read(node, metadataKeys));
             }
         }

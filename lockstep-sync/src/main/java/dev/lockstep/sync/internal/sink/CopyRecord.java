@@ -103,6 +103,8 @@ public record CopyRecord(
                         e);
             }
         }
+        // Even without the started field, a shard record shows that the copy has started. So does a selection in
+        // format 1.
         return new CopyRecord(
                 shards, selection, source, started || !shards.isEmpty() || (format == 1 && selection != null));
     }

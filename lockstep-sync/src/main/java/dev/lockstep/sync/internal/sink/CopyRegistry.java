@@ -16,8 +16,11 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Maintains one copy's entry in the target's registry of named copies. Copies with {@code --copy-name} may share a target, and the registry
- * ensures that no two of them write the same keys. Thread-safe.
+ * Maintains one copy's entry in the target's registry of named copies. Thread-safe.
+ *
+ * <p>A copy is one sync job from a source to a target. Copies with {@code --copy-name} may share a target, and the registry ensures that no
+ * two of them write the same keys. Each copy stores its progress (its records) and its lease (an expiring lock key) in the target. Its
+ * {@link MetadataKeys} hold its name and the names of these keys.
  */
 public final class CopyRegistry {
     /* The entries are fields of the hash in which an unnamed copy keeps its records, because older releases fail on an unknown field there.
@@ -126,10 +129,11 @@ public final class CopyRegistry {
     }
 
     /**
-     * Adds a named copy to the list, or changes its entry. A copy without a name only checks that it is alone. Call it with the lease.
+     * Adds or updates the entry of a named copy. An unnamed copy only checks that the target has no named copies. The caller must hold the
+     * lease.
      *
      * @param node the owner of slot 0
-     * @throws OperatorNeededException if another copy is in the way
+     * @throws OperatorNeededException if another copy conflicts with this copy
      */
     public void register(ServerConnection node) throws RetryLaterException, InterruptedException {
         Listing listing = read(node);
@@ -159,7 +163,10 @@ public final class CopyRegistry {
         }
     }
 
-    /** A copy that was dropped from the list must not resume: another may have had its keys since. Call it with the lease. */
+    /**
+     * Keeps a copy whose entry was removed from resuming, since another copy may have written its keys meanwhile. The caller must hold the
+     * lease.
+     */
     void deleteRecordsIfUnregistered(ServerConnection node) throws RetryLaterException, InterruptedException {
         if (metadataKeys().isNamed() && read(node).isUnregistered(metadataKeys())) {
             node.call("DEL", metadataKeys().recordsKey(), metadataKeys().checkpointKey(0));
@@ -173,7 +180,7 @@ public final class CopyRegistry {
     /**
      * Restores the entry after a flush or a failover of the target has removed it.
      *
-     * @param leaseWasGone whether a named copy may have begun beside one without a name
+     * @param leaseWasGone whether the lease key was missing. An unnamed copy then checks that no named copy has started meanwhile.
      */
     void restoreEntry(ServerConnection node, boolean leaseWasGone) throws RetryLaterException, InterruptedException {
         if (metadataKeys().isNamed() ? registered : leaseWasGone) {

@@ -54,8 +54,10 @@ public final class ExistingKeys {
     }
 
     /**
-     * @param subject the subject of "brought them" in the message, such as "no copy has"
-     * @param extraAdvice further advice
+     * Throws if the target has any selected key ({@code --existing fail}).
+     *
+     * @param subject the subject of "brought them" in the error message, such as "no copy has"
+     * @param extraAdvice appended to the error message; may be empty
      */
     public void requireNone(String subject, String extraAdvice) throws RetryLaterException, InterruptedException {
         KeyCounter counter = count(Integer.MAX_VALUE);
@@ -80,6 +82,7 @@ public final class ExistingKeys {
         private long keys;
         private @Nullable String example;
         private int database;
+        /** Whether the scan found keys under the temporary names that a load uses while it builds them. They are not counted. */
         private boolean hasStagedKeys;
 
         @Override
@@ -148,6 +151,10 @@ public final class ExistingKeys {
         replicaWait.await();
     }
 
+    /**
+     * Runs FLUSHALL on each primary. The same transaction recreates the keys that entitle this process to write: its lease (lock key) and
+     * its fencing keys. Falls back to scanning and deleting if FLUSHALL is refused.
+     */
     private void flush() throws RetryLaterException, InterruptedException {
         for (TargetNode primary : primaries.all()) {
             ServerConnection node = primary.connection();
@@ -164,7 +171,7 @@ public final class ExistingKeys {
             node.await(multiReply, RespCommand.of("MULTI"));
             if (node.awaitOrError(flushReply, RespCommand.of("FLUSHALL")) instanceof Reply.Failure failure
                     && !failure.isTransient()) {
-                // It is renamed or not permitted, and the server has dropped the transaction.
+                // FLUSHALL is renamed or not permitted, so the server discards the transaction.
                 node.awaitOrError(execReply, RespCommand.of("EXEC"));
                 new TargetSweep(primaries, SlotSets.all(), KeySelection.ALL).deleteAll(-1);
                 return;

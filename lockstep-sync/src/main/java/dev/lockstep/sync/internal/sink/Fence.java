@@ -16,24 +16,27 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /**
- * Prevents the target from executing requests of a former writer: a process that has lost the target's lease, or connections that this
- * process has closed. Their requests may still be in transit, and would duplicate a write or overwrite a later one. Thread-safe.
+ * Prevents the target from executing late requests of former writers, which would duplicate a write or overwrite a later write.
+ * Thread-safe.
+ *
+ * <p>A writer is one set of connections to the target ({@link TargetNodes}) with a unique client name. It becomes a former writer when this
+ * process closes it, or when its process loses the lease (the expiring lock key in the target).
  */
 public final class Fence {
 
-    /* A writer is one TargetNodes, whose connections have a unique client name. Before it reads or writes anything, it fences all writers
-     * of its copy that this process does not have open, except those of the copy's other processes (members). It kills their connections.
-     * On a node that refuses CLIENT KILL, every write is conditional on a per-writer key, its permit, and it deletes theirs.
-     *
-     * A writer gets its name and its permits first, and then checks that its process still holds the lease. So either a new holder finds
-     * them, or that check comes after the takeover and fails. */
+    /* Before a new writer reads or writes anything, it fences all former writers with CLIENT KILL. If the copy is split among several
+     * processes (members), the other members' writers are spared.
+     * On a node that refuses CLIENT KILL, every write is conditional on a per-writer key, called a permit. There, a writer is fenced by
+     * deleting its permit.
+     * A writer gets its name and permits first, and then checks that its process still holds the lease. So either a new lease holder sees
+     * the writer and fences it, or the check comes after the takeover and fails. */
 
     private static final RespCommand CLIENT_LIST = RespCommand.of("CLIENT", "LIST", "TYPE", "NORMAL");
 
     /** Tests whether CLIENT KILL is allowed: no connection has this id. */
     private static final RespCommand KILL_PROBE = kill(Long.toString(Long.MAX_VALUE));
 
-    /** The client names of releases without permits lack it. */
+    /** Precedes the writer's number in a client name. A name without it belongs to an older release, which has no permits. */
     private static final String WRITER_NUMBER_SEPARATOR = "/";
 
     private final TargetLease lease;
@@ -56,7 +59,7 @@ public final class Fence {
         return lease.member();
     }
 
-    /** For a load, which counts the target's keys and swaps its databases outside of transactions. */
+    /** Turns permits off for a load of files, which counts the target's keys and swaps its databases outside of transactions. */
     public void disablePermits() {
         usesPermits = false;
     }
@@ -96,7 +99,7 @@ public final class Fence {
         }
     }
 
-    /** Returns the nodes that cannot kill connections. */
+    /** Fences all former writers, and returns the nodes on which CLIENT KILL cannot be used. */
     public List<TargetNode> fenceFormerWriters(TargetNodes currentWriter)
             throws RetryLaterException, InterruptedException {
         List<TargetNodes> closedBefore = List.copyOf(unfencedClosedWriters);
@@ -122,8 +125,10 @@ public final class Fence {
     }
 
     /**
-     * @param replies to {@link #CLIENT_LIST} and {@link #KILL_PROBE}
-     * @return false if the node cannot do it
+     * Kills the connections of former writers on one node.
+     *
+     * @param replies the replies to {@link #CLIENT_LIST} and {@link #KILL_PROBE}, in this order
+     * @return false if the node refuses CLIENT KILL or does not list client names
      */
     private boolean killFormerWriters(ServerConnection node, List<Reply> replies, String ownName)
             throws RetryLaterException, InterruptedException {

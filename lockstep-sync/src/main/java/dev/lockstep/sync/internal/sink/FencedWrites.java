@@ -19,11 +19,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class FencedWrites implements ServerLink.RequestWrapper {
 
-    /* Each write goes in a transaction, and each transaction follows a check of the permit. WATCH alone would not do: it notices a
-     * removal only from the time when the server reads it, and a late pipeline is read after the removal. So the check changes the
-     * permit if it is missing, which aborts the transaction, and removes it again. It does not change a permit that exists.
-     *
-     * It works on the encoded requests, so that no writer can forget it. */
+    /* Each write runs in a transaction that is preceded by a permit check. A permit is a sorted set whose only member has score 1. The
+     * check is: WATCH, ZADD NX with score 0, then remove score 0. It leaves an existing permit unchanged. It creates and deletes a missing
+     * permit, which aborts the transaction.
+     * WATCH alone is not enough: a delayed pipeline reaches the server after the deletion, so its WATCH sees no change.
+     * The wrapping is applied to the encoded requests, so that no sender can omit it. */
 
     private static final RespCommand MULTI = RespCommand.of("MULTI");
     private static final RespCommand EXEC = RespCommand.of("EXEC");
@@ -37,7 +37,7 @@ final class FencedWrites implements ServerLink.RequestWrapper {
 
     /** The kind of request that a reply belongs to. */
     private enum ReplyKind {
-        /** A request of the sender. */
+        /** A command from the sender (the code that uses the connection); its reply is passed on unchanged. */
         SENDER,
         /** A command of the check, or an added MULTI. */
         CHECK,
@@ -90,7 +90,7 @@ final class FencedWrites implements ServerLink.RequestWrapper {
     @Override
     public Wrapped wrap(ByteBuf requests, Consumer<Reply> receiver) {
         int expectedBefore = expectedReplies.size();
-        CompositeByteBuf all = requests.alloc().compositeDirectBuffer(Integer.MAX_VALUE);
+        CompositeByteBuf wrapped = requests.alloc().compositeDirectBuffer(Integer.MAX_VALUE);
         ByteBuf out = requests.alloc().directBuffer();
         while (requests.isReadable()) {
             int from = requests.readerIndex();
@@ -103,7 +103,7 @@ final class FencedWrites implements ServerLink.RequestWrapper {
             if (length <= MAX_COPIED_BYTES) {
                 out.writeBytes(requests, from, length);
             } else {
-                all.addComponents(true, out, requests.retainedSlice(from, length));
+                wrapped.addComponents(true, out, requests.retainedSlice(from, length));
                 out = requests.alloc().directBuffer();
             }
             if (isBetweenCommands()) {
@@ -115,7 +115,7 @@ final class FencedWrites implements ServerLink.RequestWrapper {
         }
         requests.release();
         return new Wrapped(
-                all.addComponent(true, out),
+                wrapped.addComponent(true, out),
                 expectedReplies.size() - expectedBefore,
                 reply -> receive(reply, receiver));
     }
@@ -170,7 +170,7 @@ final class FencedWrites implements ServerLink.RequestWrapper {
         expectedReplies.add(kind);
     }
 
-    /** Goes to the end of the command, or of the buffer: a large value comes in several. */
+    /** Advances to the end of the command, or to the end of the buffer, since a large value may span several buffers. */
     private void skipArguments(ByteBuf in) {
         while (in.isReadable() && !isBetweenCommands()) {
             if (bytesLeft == 0) {
@@ -233,7 +233,10 @@ final class FencedWrites implements ServerLink.RequestWrapper {
         }
     }
 
-    /** A server that refuses the check mostly refuses the write too, and the sender knows best what that refusal means. */
+    /**
+     * Passes a result to the sender, and closes the connection if the permit check failed but the write did not. If both failed, the sender
+     * handles the error.
+     */
     private void deliver(Reply result, Consumer<Reply> receiver) {
         Reply.Failure failure = failedCheck;
         failedCheck = null;

@@ -16,8 +16,10 @@ public interface IncrementalProof {
     /**
      * Starts tracking which keys change on either side.
      *
+     * @param changedKeys reports the keys that change at the source
+     * @param repairRequests receives the keys that must be copied again
      * @param progressLines receives a line for the user at each step
-     * @return null if the target does not report its changes; the caller must then compare everything during the pause
+     * @return null if the target does not report its changes; the caller must then use {@link #verifyAll} during the pause
      */
     @Nullable
     Comparison begin(
@@ -32,10 +34,14 @@ public interface IncrementalProof {
      *
      * @param progressLines receives a line for the user every few seconds
      * @param nanoClock monotonic nanoseconds
+     * @return whether both sides are equal
      */
     boolean verifyAll(Consumer<String> progressLines, LongSupplier nanoClock) throws InterruptedException;
 
-    /** The same proof for the keys whose names at the source have these slots. It includes the function libraries if slot 0 is among them. */
+    /**
+     * Returns this verification restricted to the keys in the given source slots. It includes the function libraries if slot 0 is among
+     * them.
+     */
     IncrementalProof inSlots(BitSet slots);
 
     /** How the comparison logs in at the source, which may differ from how the copy does. */
@@ -43,7 +49,7 @@ public interface IncrementalProof {
 
     Deployment targetLogin();
 
-    /** One attempt. The caller calls its methods in their order, on one thread. */
+    /** One verification attempt. Call its methods in the order of their declaration, on one thread. */
     interface Comparison extends AutoCloseable {
 
         /** Compares every key once, while writes go on. */
@@ -57,7 +63,7 @@ public interface IncrementalProof {
          */
         boolean converge(boolean pausesWrites) throws InterruptedException;
 
-        /** Compares the keys that have changed once, so that few are left. Call it again and again while writes go on. */
+        /** Makes one pass over the changed keys, so that few are left. Call it repeatedly while writes continue. */
         void compareChanged() throws InterruptedException;
 
         /** Why the comparison no longer knows which keys have changed; null while it does. */

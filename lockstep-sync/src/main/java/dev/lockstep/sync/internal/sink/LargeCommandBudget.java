@@ -5,8 +5,8 @@ import org.jspecify.annotations.Nullable;
 
 /** A memory budget that all source shards share for replicated commands which exceed a shard's own budget. Thread-safe. */
 public final class LargeCommandBudget {
-    /* A shard learns how large a command is only while it reads it, so several may each hold a part of one when the memory is used up.
-     * Therefore one shard at a time may go beyond the bound. */
+    /* A shard learns the size of a command only while reading it. When the budget runs out, several shards may each hold a partial command
+     * and would wait for each other forever. So one shard at a time may exceed the limit. */
 
     private final long maxBytes;
     private long reservedBytes;
@@ -25,7 +25,11 @@ public final class LargeCommandBudget {
 
         private long bytes;
 
-        /** Grows the reservation to the given size. If the budget is exhausted, waits and returns false. */
+        /**
+         * Grows the reservation to the given size.
+         *
+         * @return false, after waiting up to {@code waitNanos}, if the budget is exhausted and another shard already exceeds it
+         */
         public boolean growTo(long wantedBytes, long waitNanos) throws InterruptedException {
             synchronized (LargeCommandBudget.this) {
                 if (wantedBytes > bytes && reservedBytes - bytes + wantedBytes > maxBytes && !equals(overLimitHolder)) {
@@ -42,7 +46,7 @@ public final class LargeCommandBudget {
         }
 
         public void shrinkTo(long neededBytes) {
-            if (neededBytes < bytes) { // only its own thread changes that
+            if (neededBytes < bytes) { // only the owning thread changes bytes
                 synchronized (LargeCommandBudget.this) {
                     reservedBytes -= bytes - neededBytes;
                     bytes = neededBytes;

@@ -27,7 +27,9 @@ public final class LeaseKeeper implements AutoCloseable {
     private final Thread thread;
     private CopyRecord storedRecord = CopyRecord.EMPTY;
     private @Nullable SlotAssignment assignment;
+    /** The node that stores the lease and the copy's records; null while disconnected. */
     private @Nullable TargetNode primary;
+
     private volatile @Nullable RuntimeException failure;
 
     private LeaseKeeper(CopyContext context) {
@@ -43,7 +45,7 @@ public final class LeaseKeeper implements AutoCloseable {
             keeper.acquire();
             keeper.thread.start();
             CopyOptions options = context.options();
-            // a member may find an assignment that it can join
+            // Only a single process ends the assignment here. A member may be able to join it.
             if (options.member.isOnly() && options.assigningMember == null) {
                 keeper.endAssignment();
             }
@@ -61,6 +63,7 @@ public final class LeaseKeeper implements AutoCloseable {
         ServerConnection node = connection();
         context.lease().acquire(node);
         context.lease().renewAndTrackServers(node, runIds());
+        // Dumps a key that acquiring the lease has just written, as a sample of the target's DUMP format.
         byte[] samplePayload = node.call("DUMP", context.metadataKeys().leaseEpochKey(context.options().member))
                 .bytes();
         if (samplePayload == null) {
@@ -85,7 +88,7 @@ public final class LeaseKeeper implements AutoCloseable {
     public void endAssignment() throws RetryLaterException, InterruptedException {
         if (assignment != null && !assignment.isEnded()) {
             context.lease().membership().endAssignment(context, assignment);
-            try (TargetNode records = context.connectToRecords()) { // the renewals have the other connection
+            try (TargetNode records = context.connectToRecords()) { // the renewal thread uses connection()
                 readRecord(records.connection());
             }
         }

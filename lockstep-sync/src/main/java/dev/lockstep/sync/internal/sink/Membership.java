@@ -16,9 +16,10 @@ import org.jspecify.annotations.Nullable;
  * slots), but never by both. Thread-safe.
  */
 public final class Membership {
-    /* Each member has its own lease, which is valid only while the target stores the member's assignment. The process that holds the lease
-     * of the whole copy may end the assignment once all members' leases have expired. If a member was only frozen, its next renewal then
-     * fails, and the Fence blocks the writes that it has sent. */
+    /* A lease is an expiring lock key in the target; its epoch key counts the acquisitions. There is one lease for the whole copy, and one
+     * per member. A member's lease is valid only while the target stores the member's assignment.
+     * The holder of the whole copy's lease may end the assignment once all members' leases have expired. If a member was only frozen, its
+     * next renewal then fails, and the Fence blocks the writes that it has sent. */
 
     private final CopyOptions options;
     private final MetadataKeys metadataKeys;
@@ -29,7 +30,9 @@ public final class Membership {
         this.metadataKeys = options.selection.metadataKeys();
     }
 
-    /** The part of a connection's name that says whose it is; empty unless this process is a member. */
+    /**
+     * The part of a client name that identifies a member, {@code deal.ASSIGNMENT_ID.MEMBER_INDEX.}; empty unless this process is a member.
+     */
     String connectionLabel() {
         return options.assignment == null ? "" : "deal." + options.assignment.id() + "." + options.member.index() + ".";
     }
@@ -42,7 +45,10 @@ public final class Membership {
                 && !connectionName.contains(connectionLabel());
     }
 
-    /** Set by the member that removes the assignment at a cut-over. It then continues without it, and may fence the others. */
+    /**
+     * Set by the member that removes the assignment at the cut-over (the end of the migration). That member continues without an
+     * assignment, and may block the other members' writes.
+     */
     public void setOutlivesAssignment(boolean outlives) {
         outlivesAssignment = outlives;
     }
@@ -53,9 +59,10 @@ public final class Membership {
     }
 
     /**
-     * Why this process may not write any more; null if it may. Restores a member's assignment in a target that was emptied.
+     * Returns why this process may no longer write; null if it may. Restores a member's assignment in a target that was emptied.
      *
-     * @param leaseWasGone whether members may have started in place of a single process
+     * @param leaseWasGone whether this process found its lease key missing. A single process must then check that no members have started
+     *     meanwhile.
      */
     @Nullable
     String rejectionReason(ServerConnection node, boolean leaseWasGone)
@@ -65,11 +72,13 @@ public final class Membership {
             return null;
         }
         SlotAssignment stored = SlotAssignment.read(node, metadataKeys);
+        // A single process may write unless members have an active assignment.
         if (ownAssignment == null) {
             return stored == null || stored.isEnded()
                     ? null
                     : "This process no longer copies to the target: " + stored.memberCount() + " members do";
         }
+        // A member whose assignment is missing: there was a cut-over, a takeover or a flush.
         if (stored == null) {
             String cutOverRejection = CutOverMark.rejectionReason(CutOverMark.read(node), options);
             if (cutOverRejection != null) {
@@ -139,12 +148,12 @@ public final class Membership {
 
     /** The command that deletes the leases and the epochs of all members. */
     public RespCommand deleteLeasesCommand(SlotAssignment assignment) {
-        List<String> words = new ArrayList<>(List.of("DEL"));
+        List<String> arguments = new ArrayList<>(List.of("DEL"));
         assignment
                 .members()
-                .forEach(member ->
-                        words.addAll(List.of(metadataKeys.leaseOwnerKey(member), metadataKeys.leaseEpochKey(member))));
-        return RespCommand.of(words.toArray(String[]::new));
+                .forEach(member -> arguments.addAll(
+                        List.of(metadataKeys.leaseOwnerKey(member), metadataKeys.leaseEpochKey(member))));
+        return RespCommand.of(arguments.toArray(String[]::new));
     }
 
     private void awaitLeaseExpiry(ServerConnection node, SlotAssignment assignment)

@@ -15,7 +15,7 @@ public final class MemoryBudget {
 
     /** The data structures that grow with the data, and of which each shard has its own. */
     public enum Use {
-        /** Requests that the target has not answered. They are outside the heap, where Java allows as much again. */
+        /** Requests that the target has not answered. They use direct memory, whose default limit equals the heap size. */
         REQUESTS(8),
         /** The hashes of a snapshot's keys. */
         SNAPSHOT_KEYS(4),
@@ -23,7 +23,9 @@ public final class MemoryBudget {
         QUEUE(8),
         /** The names of keys that may differ in the target and must be copied again. */
         SUSPECT_KEYS(4),
-        /** The values of suspect keys. A lagging copy reads none, so they reuse the memory of the next three. */
+        /**
+         * The values of the keys that are copied again. A lagging copy reads no such values, so this budget overlaps with the next three.
+         */
         REPAIRS(8),
         /** While the copy lags: the hashes of the keys that the target lacked. */
         MISSING_KEYS(8),

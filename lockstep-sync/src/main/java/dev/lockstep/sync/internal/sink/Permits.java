@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class Permits {
 
-    /* A writer has one permit on each node that cannot kill connections. A hash lists it before it exists and until it is gone, so a
-     * successor finds it in whichever slot it is. */
+    /* A writer is a set of connections with one client name. It has one permit on each node that refuses CLIENT KILL. A registry hash lists
+     * each permit from before its creation until after its deletion, so a process that takes over finds all permits, whatever their slots. */
 
     private final MetadataKeys metadataKeys;
 
@@ -43,8 +43,8 @@ final class Permits {
     @Nullable
     String enforce(TargetNodes primaries, TargetNode primary, String writer)
             throws RetryLaterException, InterruptedException {
-        String permit =
-                metadataKeys.permitKey(primaries.lastSlotOf(primary), writer); // a resharding takes the first slots
+        // resharding moves the lowest slots first
+        String permit = metadataKeys.permitKey(primaries.lastSlotOf(primary), writer);
         String refusal = probeAbort(permit, primaries, primary);
         if (refusal != null) {
             return refusal;
@@ -67,6 +67,7 @@ final class Permits {
     private @Nullable String probeAbort(String permit, TargetNodes primaries, TargetNode primary)
             throws RetryLaterException, InterruptedException {
         List<RespCommand> probe = new ArrayList<>(FencedWrites.checkCommands(permit));
+        // Any key of this node will do. Without a cluster, slot 1 is an arbitrary choice.
         String key = metadataKeys.checkpointKey(primaries.isSharded() ? primaries.anySlotOf(primary) : 1);
         probe.addAll(List.of(RespCommand.of("MULTI"), RespCommand.of("HGET", key, "trial"), RespCommand.of("EXEC")));
         ServerConnection node = primary.connection();
@@ -88,20 +89,22 @@ final class Permits {
     }
 
     /** Revokes the permits of the writers with these names. */
-    void revoke(TargetNodes primaries, Predicate<String> writers) throws RetryLaterException, InterruptedException {
+    void revoke(TargetNodes primaries, Predicate<String> writerFilter)
+            throws RetryLaterException, InterruptedException {
         ServerConnection records = primaries.recordsConnection();
-        Map<String, String> all = new HashMap<>(writerByPermit); // the node with the list may have lost it
-        // A load's user may lack HGETALL, which its own check explains better.
+        Map<String, String> knownPermits = new HashMap<>(writerByPermit); // in case the registry was lost
+        // Permanent errors are ignored: the user that loads files may not run HGETALL, and the load's permission check
+        // reports that more clearly.
         records.callInDatabase(
                         0,
                         List.of(RespCommand.of("HGETALL", metadataKeys.permitRegistryKey())),
                         error -> !error.isTransient())
                 .get(0)
                 .fields()
-                .forEach((permit, writer) -> all.put(permit, String.valueOf(writer.string())));
-        for (Map.Entry<String, String> each : all.entrySet()) {
+                .forEach((permit, writer) -> knownPermits.put(permit, String.valueOf(writer.string())));
+        for (Map.Entry<String, String> each : knownPermits.entrySet()) {
             String permit = each.getKey();
-            if (permit.startsWith(metadataKeys.prefix()) && writers.test(each.getValue())) {
+            if (permit.startsWith(metadataKeys.prefix()) && writerFilter.test(each.getValue())) {
                 primaries.nodeOf(slotOf(permit)).connection().call("UNLINK", permit);
                 records.call("HDEL", metadataKeys.permitRegistryKey(), permit);
                 writerByPermit.remove(permit);

@@ -88,8 +88,9 @@ public final class PreexistingKeys {
         BitSet slots = new BitSet();
         KeyList[] bySlot = new KeyList[KeySlot.COUNT];
         for (Request request : requests) {
+            // A sole request, or a request that overlaps another, is left out. Closing it marks its list incomplete.
             if (requests.size() == 1 || slots.intersects(request.slots)) {
-                request.close(); // its own scan is just as good, and needs no disk
+                request.close(); // the shard's own scan is as good, and needs no disk
             } else {
                 slots.or(request.slots);
                 request.slots.stream().forEach(slot -> bySlot[slot] = request.keys);
@@ -103,6 +104,7 @@ public final class PreexistingKeys {
                     selection,
                     (primary, database, keys) ->
                             keys.forEach(key -> bySlot[selection.sourceSlot(key)].add(DatabaseKey.of(database, key))));
+            // "Complete" means that a list has dropped no key. The scan stops early once no list is usable.
             while (keyScan.scanNextPage() && requests.stream().anyMatch(request -> request.keys.isComplete())) {
                 abortCheck.run();
             }

@@ -20,6 +20,7 @@ public final class ReplicaWait {
      * then also covers everything that the node had accepted before. */
 
     private static final String WAIT_MILLIS = "200";
+    /** Matches the errors with which a primary that has become a replica answers WAIT. */
     private static final Pattern DEMOTED = Pattern.compile("(?i)(replica|slave) instances|UNBLOCKED");
 
     private final CopyContext context;
@@ -93,7 +94,10 @@ public final class ReplicaWait {
         return allAcknowledged;
     }
 
-    /** A service may refuse WAIT, which matters only if it shows replicas. */
+    /**
+     * Whether enough replicas have acknowledged. A transient error or a demotion gives false. A managed service may refuse WAIT altogether,
+     * which is accepted only if the primary has no known replicas.
+     */
     private static boolean isAcknowledged(Reply reply, int replicas, TargetNode primary) {
         if (!(reply instanceof Reply.Failure failure)
                 || failure.isTransient()

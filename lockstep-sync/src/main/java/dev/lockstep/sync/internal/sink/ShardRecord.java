@@ -11,15 +11,16 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The progress of one source shard's copy, as stored in the target: the offset at which its replication stream resumes, or how far its full
- * copy has come. It may lag behind the target's data, but is never ahead. Immutable.
+ * The progress of one source shard's copy, as stored in the target. A copy first transfers a snapshot (the full copy), and then applies the
+ * replication stream. The record may lag behind the target's data, but is never ahead. Immutable.
  *
- * @param shardNumber a number that stays with the source shard
+ * @param shardNumber a stable number that identifies the source shard
  * @param copyId a random id of the full copy
- * @param phase whether the full copy is done
+ * @param phase the stage at which the copy resumes
  * @param replicationId the replication id to which the offset belongs
- * @param offset that of the snapshot; later the offset that every slot of the target has reached
- * @param database the one selected at that offset
+ * @param offset the replication offset at which the stream resumes. It starts at the snapshot's offset, and advances as every slot of the
+ *     target applies the stream.
+ * @param database the database that the stream has selected at that offset
  * @param snapshotPosition the position in the snapshot before which everything has been copied
  * @param repairs how often single keys have been copied again since the full copy
  * @param snapshotId the id of the snapshot to which {@code snapshotPosition} belongs
@@ -125,10 +126,12 @@ public record ShardRecord(
     }
 
     /**
-     * The record to resume from, if a server of the target has only the data that it had when this record was written.
+     * Returns the record to resume from after a target server has lost its latest writes, and has only the data that this record describes.
+     * The result has the lower offset, snapshot position and phase of the two records.
      *
-     * @param latest written after this, or right before it
-     * @throws DivergenceException if the stream cannot restore what that server lacks
+     * @param latest the shard's current record. The two are not written atomically, so it may also be one update behind this record.
+     * @throws DivergenceException if replaying the stream cannot restore the lost data, because a full copy, a repair or a slot move came
+     *     in between
      */
     ShardRecord earliestWith(ShardRecord latest) {
         boolean isOlder = offset < latest.offset;
@@ -155,6 +158,7 @@ public record ShardRecord(
             }
         }
         try {
+            // The stored names are explained at toString().
             return new ShardRecord(
                     shardNumber,
                     Long.parseLong(field(fields, "generation")),
@@ -201,6 +205,10 @@ public record ShardRecord(
         return new SlotRange(Integer.parseInt(text.substring(0, dash)), Integer.parseInt(text.substring(dash + 1)));
     }
 
+    /**
+     * The stored form. Four of its names differ from the components: {@code generation} is copyId, {@code history} is replicationId,
+     * {@code mark} is snapshotPosition, and {@code mends} is repairs.
+     */
     @Override
     public String toString() {
         return "generation=" + copyId + " phase=" + phase + " history=" + replicationId

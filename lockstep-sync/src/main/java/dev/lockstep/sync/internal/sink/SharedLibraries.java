@@ -14,10 +14,14 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Prevents one of several named copies that share a target from replacing or removing the function libraries of the others. */
+/**
+ * Protects Redis function libraries when several sync jobs (copies, each with a {@code --copy-name}) share a target: no copy may replace or
+ * remove another copy's libraries.
+ */
 public final class SharedLibraries {
-    /* The owner of slot 0 decides: of two copies that load the same name there without REPLACE, only one succeeds. That copy
-     * notes the name, and may change the code later. No copy removes a library, since another source may have it too. */
+    /* A copy claims a library with FUNCTION LOAD, without REPLACE, on the owner of slot 0, so only one copy can succeed. That copy records
+     * its ownership as the field "library:NAME" in its checkpoint hash of slot 0, and may replace the code later. No copy removes a
+     * library, since another source may have it too. */
 
     private static final Pattern EXISTS = Pattern.compile("Library '(.+)' already exists");
 
@@ -39,7 +43,8 @@ public final class SharedLibraries {
         Matcher exists = EXISTS.matcher(reply instanceof Reply.Failure failure ? failure.text() : "");
         if (!exists.find()) {
             String name = node.requireSuccess(reply, load).string();
-            // Another copy may have brought a library of this name, which an operator has deleted since.
+            // Clears stale claims: another copy may have owned a library of this name that an operator has deleted
+            // since.
             for (String other : CopyRegistry.read(node).otherNames(target.metadataKeys())) {
                 node.callOrError("HDEL", new MetadataKeys(other).checkpointKey(0), "library:" + name);
             }
@@ -56,6 +61,7 @@ public final class SharedLibraries {
     public static @Nullable String findConflict(
             ServerConnection node, MetadataKeys metadataKeys, String name, byte[] code)
             throws RetryLaterException, InterruptedException {
+        // A conflict: this copy does not own the name, and the target has different code under it.
         boolean differs = node.call("HGET", metadataKeys.checkpointKey(0), "library:" + name)
                                 .bytes()
                         == null

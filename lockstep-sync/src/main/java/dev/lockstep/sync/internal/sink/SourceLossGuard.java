@@ -12,13 +12,17 @@ import org.jspecify.annotations.Nullable;
 /**
  * Prevents a source shard that has restarted without its data from emptying the target. Confined to one thread.
  *
- * <p>Applications write again at once, so such a source is hardly ever empty. The test is how many of the target's keys it still has. The
- * caller skips that test for a source whose changes it has followed, since that one has deleted the other keys itself.
+ * <p>Applications write again at once, so such a source is hardly ever empty. It counts as having lost its data if it lacks more than half
+ * of the target's keys. The loss is recorded in the target, and stops the copy unless the user passes {@code --accept-loss}. The caller
+ * skips the check if it has seen all of the source's changes, since missing keys were then deleted on purpose.
  */
 public final class SourceLossGuard {
 
-    /* The PSYNC copy and the key-by-key copy store the same metadata, so the guard still works after a switch between them. The LOST field
-     * holds "<shard number> <primary address>". */
+    /* The guard stores these metadata fields in the target:
+     * LIVE, PARENT: run ID and master_replid2 of a shard's primary when the copy was last caught up.
+     * SOURCE: the configured address of the source.
+     * LOST: "<shard number> <primary address>" of a detected loss.
+     * The PSYNC copy and the key-by-key copy use the same fields, so the guard survives a switch between them. */
 
     /** The shard number that a copy key by key passes, since its one thread copies all shards. */
     public static final int ALL_SHARDS = 0;
@@ -104,10 +108,11 @@ public final class SourceLossGuard {
     }
 
     /**
-     * Checks a source that differs from the original source of the target's data.
+     * Checks a source that is not the deployment from which the target's data came.
      *
-     * @return whether it has the original's URI, as after a cluster was rebuilt, so that each of its shards must still be checked
-     * @throws SourceLostDataException if the original has lost its data
+     * @return true if the caller must still {@link #check} each shard: the source has the original's address, as after a cluster was
+     *     rebuilt, and the user has not accepted a loss
+     * @throws SourceLostDataException if a loss is recorded for the original source
      */
     public boolean checkOtherSource(String configuredAddress) throws RetryLaterException, InterruptedException {
         if (context.options().acceptsSourceDataLoss) {

@@ -15,10 +15,10 @@ import java.util.Set;
 /**
  * The properties of a target that do not change during a copy.
  *
- * @param shape whether it is a cluster, its number of databases, and the commands that it lacks
+ * @param capabilities whether it is a cluster, its number of databases, and the commands that it lacks
  * @param format the RDB version that its RESTORE accepts
  */
-record TargetFacts(TargetCapabilities shape, RdbFormat format) {
+record TargetFacts(TargetCapabilities capabilities, RdbFormat format) {
 
     private static final int MAX_DATABASES = 1 << 20;
 
@@ -38,23 +38,24 @@ record TargetFacts(TargetCapabilities shape, RdbFormat format) {
 
     /** Finds the number by a binary search with SELECT, since managed services have no CONFIG. */
     private static int countDatabases(ServerConnection node) throws RetryLaterException, InterruptedException {
-        int existing = 1;
-        int missing = MAX_DATABASES;
-        while (missing - existing > 1) {
-            int next = existing < 16 && missing > 16 ? 16 : (existing + missing) >>> 1;
+        int validCount = 1;
+        int invalidCount = MAX_DATABASES;
+        while (invalidCount - validCount > 1) {
+            // Tries the Redis default, 16, first.
+            int next = validCount < 16 && invalidCount > 16 ? 16 : (validCount + invalidCount) >>> 1;
             if (node.callOrError(RespCommand.select(next - 1)) instanceof Reply.Failure) {
-                missing = next;
+                invalidCount = next;
             } else {
-                existing = next;
+                validCount = next;
             }
         }
         node.call(RespCommand.select(0));
-        return existing;
+        return validCount;
     }
 
     /**
-     * Asks only for commands without a subcommand: the others that change keys are older than any target. A server that does not
-     * answer is assumed to know all.
+     * Returns the replicated commands that the server lacks. Subcommands are not queried, since every supported target has those that
+     * change keys. A server that refuses COMMAND INFO is assumed to have all commands.
      */
     private static Set<ReplicatedCommand> unknownCommands(ServerConnection node)
             throws RetryLaterException, InterruptedException {

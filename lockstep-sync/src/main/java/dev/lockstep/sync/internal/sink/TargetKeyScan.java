@@ -45,15 +45,20 @@ public final class TargetKeyScan {
     private final Map<TargetNode, BitSet> initialSlotsByNode;
     private String cursor = ScanPage.START;
 
-    /** @param slots the slots of the keys' names at the source, even if that is not a cluster */
+    /**
+     * Creates a scan of all selected databases.
+     *
+     * @param slots the hash slots to include, computed from each key's name at the source, even if the source is not a cluster
+     */
     public static TargetKeyScan of(TargetNodes primaries, BitSet slots, KeySelection selection, PageHandler handler)
             throws RetryLaterException, InterruptedException {
         return new TargetKeyScan(primaries, slots, selection, -1, false, handler);
     }
 
     /**
-     * @param onlyDatabase the only database; -1 for all
-     * @param onlyExpiring whether to skip a database in which no key expires except the copy's own lease
+     * @param onlyDatabase the only database to scan; -1 for all
+     * @param onlyExpiring whether to skip databases without expiring keys. The copy's lease (its expiring lock key in database 0) does not
+     *     count.
      */
     public TargetKeyScan(
             TargetNodes primaries,
@@ -124,7 +129,8 @@ public final class TargetKeyScan {
     }
 
     private boolean isSelected(byte[] key, int database) {
-        // A copy that shares the target may be building a large value in any database.
+        // Metadata keys are in database 0. But if named copies share the target, another copy may be building a large
+        // value under such a name in any database.
         return !((database == 0 || primaries.metadataKeys().isNamed())
                         && MetadataKeys.isMetadataKey(ByteBuffer.wrap(key)))
                 && selection.selects(database, key)
@@ -137,15 +143,19 @@ public final class TargetKeyScan {
                     .map(primary -> new NodeDatabase(primary, 0))
                     .toList();
         }
-        // The lease may expire at any time, so it is checked before and after the count. A full server would refuse a
-        // transaction.
-        TargetNode first = primaries.nodeOf(0);
-        RespCommand lease = RespCommand.of("PTTL", primaries.metadataKeys().leaseOwnerKey());
-        List<Reply> replies = first.connection().callInDatabase(0, List.of(lease, KEYSPACE, lease), error -> false);
-        boolean leased = replies.get(0).number(-1) >= 0 && replies.get(2).number(-1) >= 0;
-        List<NodeDatabase> databases = new ArrayList<>(databasesToScan(first, replies.get(1), leased, onlyExpiring));
+        // The lease key must not count as an expiring key. It may expire at any time, so PTTL is sent before and after
+        // INFO keyspace. MULTI is no option, since a server that is out of memory would refuse it.
+        TargetNode leaseNode = primaries.nodeOf(0);
+        RespCommand leaseTtlQuery =
+                RespCommand.of("PTTL", primaries.metadataKeys().leaseOwnerKey());
+        List<Reply> replies = leaseNode
+                .connection()
+                .callInDatabase(0, List.of(leaseTtlQuery, KEYSPACE, leaseTtlQuery), error -> false);
+        boolean hasLeaseKey = replies.get(0).number(-1) >= 0 && replies.get(2).number(-1) >= 0;
+        List<NodeDatabase> databases =
+                new ArrayList<>(databasesToScan(leaseNode, replies.get(1), hasLeaseKey, onlyExpiring));
         List<TargetNode> others = primaries.all();
-        others.remove(first);
+        others.remove(leaseNode);
         List<Reply> keyspaces = callEach(others, KEYSPACE);
         for (int i = 0; i < others.size(); i++) {
             databases.addAll(databasesToScan(others.get(i), keyspaces.get(i), false, onlyExpiring));
@@ -154,9 +164,9 @@ public final class TargetKeyScan {
     }
 
     private static List<NodeDatabase> databasesToScan(
-            TargetNode primary, Reply keyspace, boolean leased, boolean onlyExpiring) {
+            TargetNode primary, Reply keyspace, boolean hasLeaseKey, boolean onlyExpiring) {
         return Keyspace.of(keyspace.info()).stream()
-                .filter(line -> !onlyExpiring || line.expires() > (leased && line.database() == 0 ? 1 : 0))
+                .filter(line -> !onlyExpiring || line.expires() > (hasLeaseKey && line.database() == 0 ? 1 : 0))
                 .map(line -> new NodeDatabase(primary, line.database()))
                 .toList();
     }

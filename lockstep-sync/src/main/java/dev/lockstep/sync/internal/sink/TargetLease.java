@@ -25,15 +25,14 @@ import org.slf4j.LoggerFactory;
  * <p>After a crash, the successor takes over when the lease expires. A second key, the epoch, counts the acquisitions.
  */
 public final class TargetLease {
-    /* A lease alone is not enough: a paused process does not know that its lease has ended, and its requests may still be in
-     * transit. The Fence keeps the target from executing them.
-     *
-     * The owner renews the lease while it runs. The lease is in slot 0 of the target, where a failover may lose the latest renewal
-     * or the latest owner. An owner whose lease was lost finds another name there, or a later epoch, and stops.
-     *
-     * If the epoch is gone too, the target was emptied. A former owner may then take the lease again; of two only one succeeds. But
-     * the deployment may also lead to another server than before, whose data must not be removed. So such a server must be empty,
-     * unless a copy that shared the target has come back first. */
+    /* A paused process does not know that its lease has expired, and its requests may still be in transit. The Fence keeps the target from
+     * executing them.
+     * The lease is in slot 0 of the target, where a failover may lose it. A renewal handles these cases:
+     * 1. The lease names this process: extend it.
+     * 2. It names another process, or is missing and the epoch has changed: stop.
+     * 3. It is missing and the epoch is unchanged: acquire it again.
+     * 4. Both keys are missing: the target was emptied, or its address leads to an unrelated server, whose data must not be removed.
+     * Acquire the lease again only if the server is empty or is recognised as the target. */
 
     private static final Logger LOG = LoggerFactory.getLogger(TargetLease.class);
     private static final String CLIENT_NAME_PREFIX = "lockstep-sync-";
@@ -64,6 +63,7 @@ public final class TargetLease {
         this.membership = new Membership(options);
         this.leaseKey = metadataKeys.leaseOwnerKey(options.member);
         this.epochKey = metadataKeys.leaseEpochKey(options.member);
+        // assigningMember is set while a member holds the whole copy's lease in order to assign the slots.
         Member member = Objects.requireNonNullElse(options.assigningMember, options.member);
         this.owner = "process " + ProcessHandle.current().pid() + " on " + host()
                 + (member.isOnly() ? " (run " : MEMBER_LABEL + member + ", run ") + instanceId + ")";
@@ -148,6 +148,11 @@ public final class TargetLease {
         Thread.sleep(LeaseRenewalDetector.POLL_MILLIS);
     }
 
+    /**
+     * Throws if the target's assignment of slots to members no longer lets this process write.
+     *
+     * @param leaseWasGone whether the lease key was found missing
+     */
     private void confirmMembership(ServerConnection node, boolean leaseWasGone)
             throws RetryLaterException, InterruptedException {
         String rejection = membership.rejectionReason(node, leaseWasGone);
@@ -173,7 +178,8 @@ public final class TargetLease {
     void renew(ServerConnection node) throws RetryLaterException, InterruptedException {
         String holder = node.call("GET", leaseKey).string();
         if (holder == null && canReacquire(node)) {
-            // before any other key, so that another copy into this target recognises the server
+            // Restores the entry in the list of named copies before any other key, so that the other copies recognise
+            // the server. (true: the lease was gone)
             registry.restoreEntry(node, true);
             confirmMembership(node, true);
             node.call("SET", leaseKey, owner, "NX", "PX", LEASE_MILLIS);
@@ -217,8 +223,8 @@ public final class TargetLease {
                     + " to so far. If it is to be overwritten, start again";
             throwIfLost();
         }
-        knownRunIds = Set.of(
-                serverRunId); // before the first write, which another thread of this process would take for other data
+        knownRunIds =
+                Set.of(serverRunId); // set before writing, or another thread would take those keys for foreign data
         return true;
     }
 

@@ -92,7 +92,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
         return Objects.requireNonNull(link, "No connection was made");
     }
 
-    /** How many bytes may be unanswered. From the first call on, this node has a part of its shard's memory. */
+    /** How many bytes may be unanswered. The first call registers this node for a share of the source shard's request budget. */
     public int maxInFlightBytes() {
         if (!isActive) {
             isActive = true;
@@ -116,7 +116,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     void send(ByteBuf requests, int replies, Consumer<Reply> receiver, boolean throttled)
             throws RetryLaterException, InterruptedException {
         int bytes = requests.readableBytes();
-        boolean sent = false;
+        boolean mayProceed = false;
         try {
             if (throttled) {
                 throttle.bytes().acquire(bytes);
@@ -130,9 +130,9 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
             } finally {
                 lock.unlock();
             }
-            sent = true;
+            mayProceed = true;
         } finally {
-            if (!sent) {
+            if (!mayProceed) {
                 requests.release();
             }
         }
@@ -158,7 +158,10 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
         };
     }
 
-    /** As {@link LargeKeyFailures#recordFailure}, for the largest write that this node has left unanswered; returns {@code cause} if there is none. */
+    /**
+     * If the connection was lost or timed out, blames the largest unanswered write and counts a failure for its key. Returns an exception
+     * that names the key, or {@code cause} if no large write is to blame.
+     */
     RetryLaterException attributeToLargeWrite(RetryLaterException cause) {
         if (!link().isLost() && !cause.isUnanswered()) {
             return cause;

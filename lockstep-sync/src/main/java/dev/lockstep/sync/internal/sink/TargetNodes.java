@@ -46,6 +46,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     private final KeySelection selection;
     private final Fence fence;
     private final String clientName;
+    /** Whether these connections may write: the lease was confirmed, and former writers were fenced. */
     private boolean isAdmitted;
 
     /** The last topology in which all nodes were primaries. */
@@ -90,8 +91,8 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     }
 
     /**
-     * Connects to all primaries as the holder of the target's lease, and fences former writers so that their late requests are not
-     * executed.
+     * Connects to all primaries for writing. This process must hold the lease (the target's expiring lock key). Former writers are fenced:
+     * their late requests will not be executed.
      */
     static TargetNodes open(CopyContext context) throws RetryLaterException, InterruptedException {
         TargetNodes primaries = new TargetNodes(context);
@@ -146,6 +147,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
             return ServerAccess.await(link, node, context.timeout());
         } catch (RetryLaterException e) {
             if (link.isCompletedExceptionally()) {
+                // Reports the node to the topology discovery as possibly down.
                 context.target().suspect(node, String.valueOf(e.getMessage()));
             }
             throw e;
@@ -214,9 +216,10 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     List<Reply> await(CompletableFuture<List<Reply>> sent, String commandName)
             throws RetryLaterException, InterruptedException {
         RespCommand command = RespCommand.of(commandName);
-        ServerConnection any = recordsConnection();
-        for (Reply reply : any.await(sent.thenApply(Reply.Many::new), command).elements()) {
-            any.requireSuccess(reply, command);
+        ServerConnection connection = recordsConnection();
+        for (Reply reply :
+                connection.await(sent.thenApply(Reply.Many::new), command).elements()) {
+            connection.requireSuccess(reply, command);
         }
         return sent.join();
     }
@@ -253,6 +256,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         return selection.metadataKeys();
     }
 
+    /** This process's identity among the processes that share the copy. */
     Member member() {
         return fence.member();
     }
@@ -279,7 +283,8 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     }
 
     /**
-     * Returns the failure that ends a session, with the key whose size may have caused it. Call it before {@link #close}.
+     * Returns an exception that names the large key whose write may have caused the failure, or {@code cause} if there is no such key. Call
+     * it before {@link #close}.
      *
      * @throws OperatorNeededException if that key has failed too often
      */

@@ -88,13 +88,15 @@ public final class TargetStore {
         }
     }
 
-    /** Writes a shard's record, first beside the {@link Canaries}, the markers that reveal data loss in the target. */
+    /**
+     * Writes a shard's record. If canaries (markers that reveal data loss in the target) are watched, the record is stored with them first.
+     */
     public void write(ShardRecord record) throws RetryLaterException, InterruptedException {
         if (canaries != null) {
             canaries.writeRecord(record);
         }
-        // The target may have been emptied. Without the selection, the next start would take this for a copy of all
-        // keys.
+        // The selection is written again because the target may have been emptied. Without it, the next start would
+        // assume that all keys are copied.
         connection.call(
                 "HSET",
                 metadataKeys().recordsKey(),

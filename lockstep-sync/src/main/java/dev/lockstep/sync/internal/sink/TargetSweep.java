@@ -42,7 +42,7 @@ public final class TargetSweep {
     private final BitSet slots;
     private final KeySelection selection;
 
-    /** @param slots the slots of the keys' names at the source, even if that is not a cluster */
+    /** @param slots the hash slots to include, computed from each key's name at the source, even if the source is not a cluster */
     public TargetSweep(TargetNodes primaries, BitSet slots, KeySelection selection) {
         this.selection = selection;
         this.primaries = primaries;
@@ -115,7 +115,7 @@ public final class TargetSweep {
     /** How many keys the target has, and how many of them {@link #deleteAllExcept} would remove. */
     public record KeyCount(long total, long missingAtSource) {}
 
-    /** Counts, and changes nothing. The temporary keys of a restore into the source do not count. */
+    /** Counts keys without changing any. Skips the temporary keys that a restore into the source creates. */
     public KeyCount count(KeyHashSet sourceKeys) throws RetryLaterException, InterruptedException {
         long[] total = {0};
         long[] missingAtSource = {0};
@@ -156,12 +156,15 @@ public final class TargetSweep {
         long rewrite(int database, byte[] key, long expireAtMillis);
     }
 
-    /** The {@link ExpiryRewriter} that remove the {@link ExpiryGrace#GRACE_MILLIS grace}. */
+    /**
+     * An {@link ExpiryRewriter} that subtracts the {@link ExpiryGrace#GRACE_MILLIS grace period}; returns -1 (no change) if the time has
+     * none.
+     */
     public static long withoutGrace(int database, byte[] key, long expireAtMillis) {
         return ExpiryGrace.hasGrace(expireAtMillis) ? ExpiryGrace.withoutGrace(expireAtMillis) : -1;
     }
 
-    /** Changes expiry times, page by page. A key may come more than once. */
+    /** Returns a scan that rewrites expiry times in all databases that have expiring keys. It may visit a key more than once. */
     public TargetKeyScan expiryScan(ExpiryRewriter rewriter) throws RetryLaterException, InterruptedException {
         return new TargetKeyScan(
                 primaries,
@@ -175,6 +178,7 @@ public final class TargetSweep {
     /** Removes the grace from some keys in the selected database of one node. */
     public static void removeGrace(TargetNode primary, List<byte[]> keys)
             throws RetryLaterException, InterruptedException {
+        // The rewriter ignores the database, so -1 is a placeholder.
         rewriteExpiries(primary, -1, keys, TargetSweep::withoutGrace);
     }
 

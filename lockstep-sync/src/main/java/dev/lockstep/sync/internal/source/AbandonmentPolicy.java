@@ -8,10 +8,13 @@ import java.util.concurrent.TimeUnit;
  */
 final class AbandonmentPolicy {
 
-    /** The verdict ends this long after the URI's server last got a write, if the followed one gets writes, or after it last answered. */
+    /**
+     * The abandoned state ends when the URI's server has been unreachable for this long, or has had no writes for this long while the
+     * followed server gets writes.
+     */
     static final long SETTLE_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-    /** It lasts this long if neither server gets writes, since the application may only be idle. */
+    /** If neither server gets writes, the abandoned state lasts this long, since the application may only be idle. */
     static final long MAX_IDLE_NANOS = TimeUnit.HOURS.toNanos(1);
 
     /** What a poll has seen of a server since the poll before. */
@@ -41,6 +44,7 @@ final class AbandonmentPolicy {
         long maxIdleNanos = followed == Activity.WRITTEN ? SETTLE_NANOS : MAX_IDLE_NANOS;
         abandoned &= nowNanos - uriWrittenAtNanos < maxIdleNanos && nowNanos - uriAnsweredAtNanos < SETTLE_NANOS;
         flushedAtNanos = followed == Activity.FLUSHED ? nowNanos : flushedAtNanos;
+        // A flush is remembered while the server is abandoned, and otherwise for SETTLE_NANOS.
         flushed = (flushed || followed == Activity.FLUSHED) && (abandoned || nowNanos - flushedAtNanos < SETTLE_NANOS);
     }
 

@@ -19,9 +19,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Detects that a copy or a backup follows a promoted replica, while the application writes to the former primary that the URI names.
- * It also detects that the URI's address has moved away from the followed server. Sentinels and a cluster demote a second primary, so
- * this concerns only a single server's URI. Thread-safe.
+ * Detects that the source server that a copy or backup reads (the followed server) is abandoned: the application writes to another primary.
+ * A flush of an abandoned server must not reach the target. Thread-safe.
+ *
+ * <p>There are two cases. Either the copy has followed a promoted replica, while the application still uses the former primary that the URI
+ * names. Or the URI's address now leads to another server. Only standalone sources are watched, since Sentinel and Redis Cluster demote a
+ * second primary.
  */
 public final class AbandonmentWatcher implements AutoCloseable {
 
@@ -29,7 +32,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
     private static final long POLL_MILLIS = 500;
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
-    /** The state for one pair of primaries. */
+    /** Compares the write activity of the followed server with that of one former primary. */
     private final class PrimaryPair {
         final NodeAddress followed;
         final AbandonmentPolicy policy = new AbandonmentPolicy();
@@ -52,13 +55,16 @@ public final class AbandonmentWatcher implements AutoCloseable {
     /** By the address of the former primary. */
     private final Map<NodeAddress, PrimaryPair> pairs = new HashMap<>();
 
-    /** The last process of each address that has been the followed primary, unless it was a replica since. */
+    /** The last run ID seen at each address that has been the followed primary. An entry is removed when its server becomes a replica. */
     private final Map<NodeAddress, @Nullable String> primaryRunIds = new HashMap<>();
 
     private boolean addressHasMoved;
     private volatile @Nullable String problem;
 
-    /** Outlasts the problem: if the application's server dies next, the target has the last copy of its data. */
+    /**
+     * Whether a flush is being held back. Stays set after {@link #problem} clears: if the application's server dies next, the target has
+     * the last copy of its data.
+     */
     private volatile boolean isFlushBlocked;
 
     private AbandonmentWatcher(ServerAccess source, String commandName, LongSupplier nanoClock) {
@@ -90,7 +96,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
     private void pollUntilClosed() {
         try {
             while (true) {
-                pollBoth();
+                pollAddressAndPrimaries();
                 Thread.sleep(POLL_MILLIS);
             }
         } catch (InterruptedException e) {
@@ -98,7 +104,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
         }
     }
 
-    private void pollBoth() throws InterruptedException {
+    private void pollAddressAndPrimaries() throws InterruptedException {
         try {
             Node followed = source.shards().get(0).primary();
             if (followed != null && source.deployment().seeds().contains(followed.address())) {
@@ -135,7 +141,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
                     primaryRunIds.replace(former.address(), former.runId());
                 }
             } else {
-                pairs.remove(former.address()); // or a flush in the meantime would count as a later one
+                pairs.remove(former.address()); // otherwise an old flush would look recent when polling resumes
             }
             if (pair.policy.isAbandoned()) {
                 newProblem = former.address() + " is still a primary, and has writes that this copy of "
@@ -184,7 +190,10 @@ public final class AbandonmentWatcher implements AutoCloseable {
         }
     }
 
-    /** The same before a flush, which then waits until the other primary is demoted. */
+    /**
+     * Call it before a flush is applied. If the followed server is abandoned, it throws, and keeps throwing until the other primary is
+     * demoted.
+     */
     public synchronized void checkBeforeFlush() throws RetryLaterException, InterruptedException {
         poll();
         if (problem != null || isFlushBlocked) {
@@ -193,24 +202,24 @@ public final class AbandonmentWatcher implements AutoCloseable {
     }
 
     /**
-     * For a copy that sees no commands. Call it between reading values and writing them.
+     * The check for a key-by-key copy, which sees a flush only as missing keys. Call it between reading values and writing them.
      *
-     * @param deletes whether some of the keys were missing
+     * @param hasMissingKeys whether some keys were missing at the source, and would be deleted in the target
      * @throws RetryLaterException while the followed server is abandoned, if it may have been flushed since
      */
-    public void checkNotFlushed(boolean deletes) throws RetryLaterException, InterruptedException {
-        if (problem == null && !isFlushBlocked && !(deletes && isStandalone())) {
+    public void checkNotFlushed(boolean hasMissingKeys) throws RetryLaterException, InterruptedException {
+        if (problem == null && !isFlushBlocked && !(hasMissingKeys && isStandalone())) {
             return;
         }
         synchronized (this) {
             poll();
             // After a move, no new connection can ask the followed server about flushes.
             if (isFlushBlocked
-                    || (deletes && addressHasMoved)
+                    || (hasMissingKeys && addressHasMoved)
                     || pairs.values().stream().anyMatch(pair -> pair.policy.isFlushed())) {
                 throw blockFlush();
             }
-            if (deletes
+            if (hasMissingKeys
                     && pairs.values().stream()
                             .anyMatch(pair -> pair.policy.isAbandoned() && !pair.followedProbe.canDetectFlushes())) {
                 throw pausedException();

@@ -18,16 +18,20 @@ public final class AddressMoveDetector {
 
     private static final long INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    /** An address that has led elsewhere and back so often belongs to a load balancer. */
-    private static final int MAX_RETURNS = 2;
+    /** An address that has switched to another server and back this often is assumed to be a load balancer, and is ignored. */
+    private static final int MAX_SWITCH_BACKS = 2;
 
     private final SourceNodes connections;
     private AbandonmentPolicy policy = new AbandonmentPolicy();
     private WriteProbe probe;
     private long lastPollNanos;
+    /** The run ID of the followed server, which the copy's open connections reach. */
     private @Nullable String followedRunId;
-    private int returns;
+
+    private int switchBackCount;
+    /** The run ID of the different server that new connections reach; null if there is none. */
     private volatile @Nullable String otherRunId;
+
     private volatile @Nullable String abandonedRunId;
 
     /** @param connections not shared, since each poll needs a new connection */
@@ -44,7 +48,7 @@ public final class AddressMoveDetector {
         }
         lastPollNanos = nowNanos;
         if (!runId.equals(followedRunId)) {
-            returns = 0;
+            switchBackCount = 0;
             reset(runId);
         }
         Activity activity = Activity.UNREACHABLE;
@@ -52,8 +56,10 @@ public final class AddressMoveDetector {
             String reachedRunId = otherServer(connections.connectionTo(followed), runId)
                     .map(info -> info.field("run_id"))
                     .orElse(null);
-            if (reachedRunId == null || returns >= MAX_RETURNS) {
-                returns += otherRunId == null ? 0 : 1;
+            // Three cases: the address has not moved (or is a load balancer); it leads to a newly seen server; or it
+            // leads to the same other server as before, which is then checked for writes.
+            if (reachedRunId == null || switchBackCount >= MAX_SWITCH_BACKS) {
+                switchBackCount += otherRunId == null ? 0 : 1;
                 reset(runId);
             } else if (!reachedRunId.equals(otherRunId)) {
                 reset(runId);
@@ -62,8 +68,9 @@ public final class AddressMoveDetector {
                 activity = probe.poll(followed);
             }
         } catch (RetryLaterException | OperatorNeededException e) {
-            // The policy ends the verdict if this lasts.
+            // Counts as unreachable. If that lasts, the policy clears the abandoned state.
         }
+        // The second argument is the followed server's activity, which new connections cannot observe.
         policy.update(activity, Activity.UNREACHABLE, nowNanos);
         abandonedRunId = policy.isAbandoned() ? runId : null;
     }

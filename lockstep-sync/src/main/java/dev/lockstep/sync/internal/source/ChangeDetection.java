@@ -21,8 +21,11 @@ public record ChangeDetection(Kind kind, boolean certain, String fallbackReason)
 
     /** From the best to the worst. */
     public enum Kind {
+        /** CLIENT TRACKING. */
         TRACKING,
+        /** Keyspace notifications. */
         EVENTS,
+        /** No notifications: only repeated full scans find changes. */
         NONE;
 
         /** Begins a feed of this kind, which must not be {@link #NONE}. */

@@ -17,7 +17,7 @@ public final class DumpCost {
     public static final String ADVICE =
             "A cut-over reads it at once. If the lag matters, split the key, or leave it out with --exclude";
 
-    /** That makes 4% of the source's time, which leaves room below the promised 5% for what no counter shows. */
+    /** Limits DUMP of large keys to about 4% of the source's time. The margin to the documented 5% covers costs that are not measured. */
     private static final int COOLDOWN_FACTOR = 25;
 
     /** Between the speeds at which a server dumps a large sorted set and compresses a large string. */

@@ -70,6 +70,8 @@ public final class KeyConflicts {
                     .filter(Objects::nonNull)
                     .forEach(conflicts::add);
             for (int other : merged) {
+                // Keeps the keys that exist in the other database, and then confirms that they still exist in this
+                // database.
                 for (byte[] key : existingKeys(node, database, existingKeys(node, other, keys))) {
                     conflicts.add(describeCollision(key, database, other));
                 }

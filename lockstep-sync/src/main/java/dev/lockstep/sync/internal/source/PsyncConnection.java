@@ -26,8 +26,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One replication connection to one source node. It performs the PSYNC handshake, and writes what it receives to the spool (an on-disk
- * buffer), in which a generation is one snapshot with the stream after it. It ignores all events after its end.
+ * One replication connection to one source node. It writes what it receives to the spool (an on-disk buffer), in which a generation is one
+ * snapshot with the stream after it. It ignores all events after its end.
+ *
+ * <p>The steps are: PING, INFO, REPLCONF, a check that the node still follows its shard's primary, PSYNC, the snapshot (unless the stream
+ * resumes), and the stream. A periodic tick sends REPLCONF ACK, and detects a dead or detached node. A position's {@code history()} is its
+ * replication ID.
  */
 final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHandler {
 
@@ -76,8 +80,11 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     private int ticksDetached;
     private boolean saveFailed;
     private ReplicaFitness fitness = ReplicaFitness.FIT;
+    /** Why this replica's keys may differ from its primary's; null if nothing suggests that. */
     private @Nullable String keyMismatchReason;
+    /** Whether this replica's key count could not be compared with its primary's. */
     private boolean keysUncompared;
+    /** The node's INFO replication just before PSYNC; null if unavailable. */
     private @Nullable ReplicationInfo serverInfo;
 
     PsyncConnection(
@@ -115,7 +122,10 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         });
     }
 
-    /** See {@link ReplicaHandshake} for why it depends on the server. */
+    /**
+     * Reads INFO, on which the REPLCONF commands depend. If a replica must send a snapshot, also reads its primary's INFO to compare their
+     * key counts.
+     */
     private void beginHandshake() {
         link().sendCommand(RespCommand.of("INFO"), reply -> {
             InfoText info = reply.info();
@@ -124,7 +134,8 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
             if (replication == null || replication.role() == Role.PRIMARY) {
                 sendHandshake(ReplicaHandshake.of(info));
             } else if (canResume(replication, info)) {
-                // While waiting for the primary, the needed offset could drop out of the replica's backlog.
+                // Skips the primary's INFO: during that wait, the needed offset could drop out of the replica's
+                // backlog.
                 handshakeWithReplica(info, new InfoText(""));
             } else {
                 owner.fetchPrimaryInfo(primary -> handshakeWithReplica(info, primary));
@@ -172,7 +183,8 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
                     : ReplicaFitness.of(node, serverInfo, owner.nodes().primary());
             switch (fitness) {
                 case FIT -> psync();
-                // In a failover the old primary's last writes are lost. Reading them meanwhile would cost a full copy.
+                // The node has branched off from the known primary, probably in a failover, so wait. Reading the old
+                // primary's last writes instead, which the failover discards, would force a full copy.
                 case BRANCHED ->
                     loop.schedule(this::psyncWhenFit, settings.initialBackoff().toNanos(), TimeUnit.NANOSECONDS);
                 case FOREIGN -> leaveDetached();
@@ -191,6 +203,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (keyMismatchReason == null || (primary != null && primary.address().equals(node))) {
             return false;
         }
+        // The primary is no alternative if the renamed PSYNC command is configured only for this replica.
         if (settings.psyncName().isUnknownAtPrimary(node, primary)) {
             LOG.warn(
                     "The snapshot of {} may differ from its primary's keys, because {}. Check with lockstep verify",
@@ -258,7 +271,8 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
 
     @Override
     public void onFullResync(String replicationId, long offset) throws IOException {
-        // A primary without a backlog creates a new replication ID for its first replica.
+        // Only a replica's ID must be unchanged since INFO: a primary without a backlog creates a new ID for its first
+        // replica.
         if (serverInfo != null
                 && serverInfo.role() == Role.REPLICA
                 && !replicationId.equals(serverInfo.position().history())) {

@@ -61,10 +61,10 @@ final class PsyncDecoder {
     private long snapshotBytesLeft;
     private byte[] marker = new byte[0];
     private int[] fallback = new int[0];
-    private int matched;
+    private int matchedMarkerBytes;
 
     /** The pairs of neighbouring bytes in the marker. */
-    private final BitSet pairs = new BitSet();
+    private final BitSet markerBytePairs = new BitSet();
 
     PsyncDecoder(PsyncHandler handler) {
         this.handler = handler;
@@ -167,9 +167,9 @@ final class PsyncDecoder {
             marker = text.substring(5).getBytes(StandardCharsets.ISO_8859_1);
             fallback = fallbacks(marker);
             for (int i = 1; i < MARKER_LENGTH; i++) {
-                pairs.set((marker[i - 1] & 0xff) << 8 | (marker[i] & 0xff));
+                markerBytePairs.set((marker[i - 1] & 0xff) << 8 | (marker[i] & 0xff));
             }
-            matched = 0;
+            matchedMarkerBytes = 0;
             phase = Phase.SNAPSHOT_UNTIL_MARKER;
             handler.onSnapshotStart(-1);
         } else if (text.startsWith("$") && isNumber(text.substring(1))) {
@@ -194,36 +194,41 @@ final class PsyncDecoder {
         }
     }
 
+    /**
+     * Passes on snapshot bytes while it searches for the end marker with Knuth-Morris-Pratt. As a shortcut, it skips 39 bytes if the last
+     * two of the next 40 occur nowhere in the marker as a pair.
+     */
     private void readUntilMarker(ByteBuf bytes) throws IOException {
         int from = bytes.readerIndex();
         int end = bytes.writerIndex();
-        int heldBefore = matched; // bytes of earlier buffers that may begin the marker
+        int heldBefore = matchedMarkerBytes; // bytes of earlier buffers that may begin the marker
         int at = from;
-        while (at < end && matched < MARKER_LENGTH) {
-            if (matched == 0
+        while (at < end && matchedMarkerBytes < MARKER_LENGTH) {
+            if (matchedMarkerBytes == 0
                     && end - at >= MARKER_LENGTH
-                    && !pairs.get(bytes.getUnsignedShort(at + MARKER_LENGTH - 2))) {
-                at += MARKER_LENGTH - 1; // a marker that began before there would have that pair
-            } else if (bytes.getByte(at) == marker[matched]) {
+                    && !markerBytePairs.get(bytes.getUnsignedShort(at + MARKER_LENGTH - 2))) {
+                at += MARKER_LENGTH - 1; // a marker starting in the skipped bytes would contain that pair
+            } else if (bytes.getByte(at) == marker[matchedMarkerBytes]) {
                 at++;
-                matched++;
-            } else if (matched == 0) {
+                matchedMarkerBytes++;
+            } else if (matchedMarkerBytes == 0) {
                 at++;
             } else {
-                matched = fallback[matched - 1];
+                matchedMarkerBytes = fallback[matchedMarkerBytes - 1];
             }
         }
         // The content is all held and new bytes, except those that are or may be the marker.
-        int content = heldBefore + (at - from) - matched;
-        int ofHeld = Math.min(heldBefore, content);
-        if (ofHeld > 0) {
-            handler.onSnapshotData(Unpooled.wrappedBuffer(marker, 0, ofHeld));
+        int contentBytes = heldBefore + (at - from) - matchedMarkerBytes;
+        int heldContentBytes = Math.min(heldBefore, contentBytes);
+        if (heldContentBytes > 0) {
+            // The held bytes matched the start of the marker, so they can be taken from it.
+            handler.onSnapshotData(Unpooled.wrappedBuffer(marker, 0, heldContentBytes));
         }
-        if (content > ofHeld) {
-            handler.onSnapshotData(bytes.slice(from, content - ofHeld));
+        if (contentBytes > heldContentBytes) {
+            handler.onSnapshotData(bytes.slice(from, contentBytes - heldContentBytes));
         }
         bytes.readerIndex(at);
-        if (matched == MARKER_LENGTH) {
+        if (matchedMarkerBytes == MARKER_LENGTH) {
             phase = Phase.STREAM;
             handler.onSnapshotEnd();
         }

@@ -63,7 +63,7 @@ public final class PsyncSource implements AutoCloseable {
         default void clearAvoided() {}
     }
 
-    /** Enough to log in at a far site. Meanwhile the replica's backlog moves on. */
+    /** Long enough to log in over a slow link, but short, since the replica's backlog advances meanwhile. */
     private static final int PRIMARY_INFO_TIMEOUT_SECONDS = 3;
 
     private final ServerLinkOpener opener;

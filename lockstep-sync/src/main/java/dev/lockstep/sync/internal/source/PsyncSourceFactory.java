@@ -93,6 +93,10 @@ public final class PsyncSourceFactory {
         return new Shard(shard.name(), shard.slots(), shard.epoch(), shard.primary(), others);
     }
 
+    /**
+     * Whether the node has left a shard that has a reachable primary: it is no longer listed, or is listed as a replica but reports the
+     * primary role.
+     */
     private static boolean isDetached(Shard shard, NodeAddress node) {
         Node primary = shard.primary();
         return primary != null

@@ -20,14 +20,18 @@ import java.util.regex.Pattern;
  */
 public record PsyncSupport(Verdict verdict, String reason) {
 
-    /* A server before 7.0 checks the name and the user's rights when it queues PSYNC in a transaction, and nothing runs without EXEC.
-     * A later server refuses PSYNC in a transaction before it checks the rights. So it gets PSYNC outside one, with an offset that is
-     * no number, which it rejects; an earlier server would begin a full copy instead. It does not even log the attempt while its reply
-     * to a preceding PING is unsent. */
+    /* The probe depends on the server's version.
+     * Before 7.0: PSYNC is queued after MULTI, and EXEC is never sent. Queuing checks the command's name and the user's permissions.
+     * Outside a transaction, these versions would start a full resynchronization.
+     * From 7.0 on: the server rejects PSYNC in a transaction before it checks permissions. So PSYNC is sent outside a transaction, with a
+     * non-numeric offset, which these versions reject. A PING is pipelined before it, because a server with an unsent reply rejects PSYNC
+     * without logging it. */
 
     private static final PsyncSupport SUPPORTED = new PsyncSupport(Verdict.SUPPORTED, "");
     private static final RespCommand PING = RespCommand.of("PING");
+    /** Matches errors from PSYNC itself, which prove that the command exists and is permitted. */
     private static final Pattern PSYNC_HAS_RUN = Pattern.compile("pending output|not an integer");
+
     private static final Pattern NOT_IN_TRANSACTION =
             Pattern.compile("(?i)\\b(in|inside|within) (a )?(transaction|multi)");
 
@@ -41,7 +45,7 @@ public record PsyncSupport(Verdict verdict, String reason) {
         REFUSED
     }
 
-    /** The worst result of these shards. One without a reachable node is not ready, since it may be the one that refuses. */
+    /** Returns the worst result of these shards. A shard without a reachable node counts as not ready, since it might refuse PSYNC. */
     public static PsyncSupport probe(ServerAccess source, List<Shard> shards, PsyncName name)
             throws InterruptedException {
         PsyncSupport worst = shards.isEmpty() ? new PsyncSupport(Verdict.NOT_READY, "no shard is known") : SUPPORTED;
@@ -62,7 +66,8 @@ public record PsyncSupport(Verdict verdict, String reason) {
         private final ServerAccess source;
         private final NodeAddress node;
         private final PsyncName name;
-        private PsyncSupport resultUnlessRefused = SUPPORTED;
+        /** The result of the last {@link #attempt}, if that did not throw. */
+        private PsyncSupport attemptResult = SUPPORTED;
 
         NodeProbe(ServerAccess source, NodeAddress node, PsyncName name) {
             this.source = source;
@@ -73,7 +78,7 @@ public record PsyncSupport(Verdict verdict, String reason) {
         PsyncSupport run() throws InterruptedException {
             try {
                 String refusal = CommandProbe.findRefusal(source, node, "REPLCONF or " + name, this::attempt);
-                return refusal == null ? resultUnlessRefused : new PsyncSupport(Verdict.REFUSED, refusal);
+                return refusal == null ? attemptResult : new PsyncSupport(Verdict.REFUSED, refusal);
             } catch (RetryLaterException e) {
                 // A server that refuses only writes, such as one whose memory is used up, may stay so and still
                 // replicate.
@@ -83,33 +88,37 @@ public record PsyncSupport(Verdict verdict, String reason) {
             }
         }
 
+        /** Probes once. Throws if the server rejects REPLCONF or PSYNC; otherwise sets {@link #attemptResult}. */
         private void attempt() throws RetryLaterException, InterruptedException {
-            resultUnlessRefused = SUPPORTED;
+            attemptResult = SUPPORTED;
             try (ServerConnection probe = source.probe(node)) {
                 CommandProbe.requireSuccess(probe.callOrError("REPLCONF", "capa", "psync2"), node, "REPLCONF");
                 if (!(probe.callOrError("MULTI") instanceof Reply.Failure noTransaction)) {
+                    // PING only labels error messages here, since the name of a renamed PSYNC is secret.
                     Reply reply = probe.awaitOrError(probe.send(name.command("?", "-1")), PING);
                     boolean isRedis7OrLater = reply instanceof Reply.Failure failure
                             && NOT_IN_TRANSACTION.matcher(failure.text()).find();
-                    requireRecognized(isRedis7OrLater ? outsideTransaction() : reply);
+                    requireRecognized(isRedis7OrLater ? probeOutsideTransaction() : reply);
                 } else if (probe.facts().version().atLeast(7, 0)) {
-                    requireRecognized(outsideTransaction());
+                    requireRecognized(probeOutsideTransaction());
                 } else {
-                    resultUnlessRefused =
+                    attemptResult =
                             new PsyncSupport(Verdict.UNKNOWN, node + " answered MULTI with: " + noTransaction.text());
                 }
             }
+            // A reachable node that hides its replication ID cannot be replicated either.
             if (source.shards().stream()
                     .flatMap(Shard::nodes)
                     .anyMatch(known -> known.address().equals(node)
                             && known.runId() != null
                             && known.reachable()
                             && known.info() == null)) {
-                resultUnlessRefused = new PsyncSupport(Verdict.REFUSED, node + " shows no replication ID in INFO");
+                attemptResult = new PsyncSupport(Verdict.REFUSED, node + " shows no replication ID in INFO");
             }
         }
 
-        private Reply outsideTransaction() throws RetryLaterException, InterruptedException {
+        /** Pipelines PING, an invalid PSYNC and PING, and returns the reply to PSYNC. */
+        private Reply probeOutsideTransaction() throws RetryLaterException, InterruptedException {
             try (ServerConnection probe = source.probe(node)) {
                 return probe.awaitOrError(
                         probe.sendAll(List.of(PING, name.command("?", "none"), PING))

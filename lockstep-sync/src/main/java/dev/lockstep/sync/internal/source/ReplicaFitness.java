@@ -24,6 +24,7 @@ enum ReplicaFitness {
         if (primary == null || primary.address().equals(node)) {
             return FIT;
         }
+        // history() is the replication ID, and parentHistory() the previous ID (master_replid2).
         Position position = primary.position();
         if (position == null || position.history().equals(replication.position().history())) {
             return FIT;

@@ -22,32 +22,33 @@ public final class SourceChecks {
     private SourceChecks() {}
 
     /**
-     * A server without replicas keeps a backlog once a copy is attached, and that counts for its {@code maxmemory}. A server
-     * that makes room by eviction does what it was set up to do, so only one that would refuse writes is refused.
+     * Checks that the replication backlog fits into {@code maxmemory}. A server without replicas allocates the backlog when the copy
+     * connects. The check fails only if the server would then refuse writes; if it would evict keys as configured, the result is a warning.
      *
      * @param ignored whether the user chose to start anyway
      */
     public static Optional<Finding> checkMemory(ServerFacts server, boolean ignored) {
-        long limit = server.number("maxmemory");
-        long backlog = server.number("repl_backlog_size");
-        long used = server.number("used_memory")
+        long limitBytes = server.number("maxmemory");
+        long backlogBytes = server.number("repl_backlog_size");
+        long usedBytes = server.number("used_memory")
                 - server.number("mem_not_counted_for_evict")
                 - server.number("mem_replication_backlog");
-        if (limit == 0 || used + backlog <= limit || server.number("connected_slaves") > 0) {
+        if (limitBytes == 0 || usedBytes + backlogBytes <= limitBytes || server.number("connected_slaves") > 0) {
             return Optional.empty();
         }
-        boolean makesRoom = used + backlog - evictableBytes(server, used) <= limit;
-        String message = server.address() + " of the source uses " + mib(used) + " of " + mib(limit)
+        boolean makesRoom = usedBytes + backlogBytes - evictableBytes(server, usedBytes) <= limitBytes;
+        String message = server.address() + " of the source uses " + mib(usedBytes) + " of " + mib(limitBytes)
                 + " (maxmemory), and a copy makes it"
-                + " keep a backlog of " + mib(backlog) + " (repl-backlog-size): it "
-                + (makesRoom ? "would evict keys" : refusesWrites(server));
-        long suggestedBacklogBytes = (limit - used) / 2;
+                + " keep a backlog of " + mib(backlogBytes) + " (repl-backlog-size): it "
+                + (makesRoom ? "would evict keys" : describeWriteRefusal(server));
+        long suggestedBacklogBytes = (limitBytes - usedBytes) / 2;
         String advice = (suggestedBacklogBytes < MIN_BACKLOG_BYTES
                         ? "Raise"
                         : "Lower repl-backlog-size to " + (suggestedBacklogBytes >> 10) + "kb, or raise")
-                + " maxmemory to more than " + (((used + backlog) >> 20) + 1) + "mb";
+                + " maxmemory to more than " + (((usedBytes + backlogBytes) >> 20) + 1) + "mb";
         boolean hasBacklog = server.number("repl_backlog_active") == 1;
-        boolean isNegligible = server.mayEvict() && server.number("evicted_keys") > 0 && backlog <= limit / 100;
+        boolean isNegligible =
+                server.mayEvict() && server.number("evicted_keys") > 0 && backlogBytes <= limitBytes / 100;
         return Optional.of(
                 ignored || makesRoom || hasBacklog || isNegligible
                         ? new Finding(Weight.WARNING, message, advice)
@@ -55,7 +56,7 @@ public final class SourceChecks {
                                 Weight.FAILS, message, advice + ". To start all the same, add --ignore-source-memory"));
     }
 
-    private static String refusesWrites(ServerFacts server) {
+    private static String describeWriteRefusal(ServerFacts server) {
         return server.mayEvict()
                 ? "may refuse writes, since its maxmemory-policy " + server.text("maxmemory_policy")
                         + " may find too little to evict"
@@ -63,14 +64,15 @@ public final class SourceChecks {
     }
 
     /**
-     * How many bytes eviction can free. INFO only counts the keys that expire, and they may be far smaller than the others. So they are
-     * taken to be of average size only if all keys expire, or the server already lives by evicting them.
+     * Estimates how many bytes eviction can free. Under a volatile-* policy only expiring keys count. INFO gives only their number, and
+     * they may be far smaller than other keys. So they are assumed to have the average size if all keys expire or the server has evicted
+     * before; otherwise the estimate is 0.
      */
-    private static long evictableBytes(ServerFacts server, long used) {
+    private static long evictableBytes(ServerFacts server, long usedBytes) {
         if (!server.mayEvict()) {
             return 0;
         }
-        long data = used - server.number("used_memory_startup");
+        long data = usedBytes - server.number("used_memory_startup");
         if (!server.text("maxmemory_policy").startsWith("volatile-")) {
             return data;
         }
@@ -107,7 +109,10 @@ public final class SourceChecks {
                                 advice));
     }
 
-    /** A server that is not diskless saves the snapshot before it sends it. If it has replicas, the copy reads from those. */
+    /**
+     * Reports a server whose last save failed, unless it replicates diskless. That is only a warning if it has replicas, since the copy
+     * then reads from a replica.
+     */
     public static Optional<Finding> checkSnapshot(ServerFacts server) {
         String diskless = server.config().getOrDefault(DISKLESS, "");
         if (!server.text("rdb_last_bgsave_status").equals("err") || diskless.equals("yes")) {

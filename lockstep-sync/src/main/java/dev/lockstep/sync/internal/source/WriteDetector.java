@@ -19,10 +19,9 @@ import java.util.stream.Stream;
 
 /** Detects from one server's INFO counters whether a client has written there between two samples. Confined to one thread at a time. */
 public final class WriteDetector {
-    /* There are two signals. INFO commandstats counts each call of a write command, even a poll that finds nothing.
-     * rdb_changes_since_last_save counts only real changes, and no expiry, eviction or PUBLISH. But a save resets it, and a managed service
-     * may show a constant. So a call counts as a write unless the change counter contradicts it.
-     *
+    /* There are two signals. INFO commandstats counts each call of a write command, even a call that changes nothing, such as LPOP on an
+     * empty list. The change counter, rdb_changes_since_last_save, counts only real changes, and no expiry, eviction or PUBLISH. But a save
+     * resets it, and a managed service may show a constant. So a call counts as a write unless the change counter contradicts it.
      * A write may come between the two commands of one sample. Its call then shows one sample before its change. */
 
     /** The commands of one sample, in this order. */
@@ -37,8 +36,8 @@ public final class WriteDetector {
     private static final Pattern HARMLESS =
             Pattern.compile("ping|select|multi|exec|s?publish|replconf|pfcount|eval.*|fcall.*|script.*|cluster.*");
 
-    /** Commands that take something, and change nothing if nothing is there. */
-    private static final Pattern POLLS = Pattern.compile(
+    /** Commands that consume or remove data, and change nothing if there is none. */
+    private static final Pattern CONSUMING_COMMANDS = Pattern.compile(
             "b?[lrsz]m?pop.*|b?[ls]move|[lsz]rem.*|[lx]trim|[hx]?del|unlink|getdel|xreadgroup|x(auto)?claim|xack");
 
     /** Whether {@code rdb_changes_since_last_save} is known to work on this server. */
@@ -93,8 +92,10 @@ public final class WriteDetector {
     }
 
     /**
+     * The result for the time between two samples.
+     *
      * @param written whether a client has changed something, or may have
-     * @param commands the writing commands that were called, also in vain
+     * @param commands the write commands that were called, even if they changed nothing
      */
     public record Verdict(boolean written, Set<String> commands) {}
 
@@ -102,9 +103,10 @@ public final class WriteDetector {
     private final Map<String, Boolean> isWriteByCommand = new HashMap<>();
 
     private CounterSample last;
-    private boolean lastHadCalls;
+    /** Whether the last sample had write calls without a change. The change may show in the next sample. */
+    private boolean hasUnconfirmedCalls;
     /** The harmless calls of the last sample whose changes may show only in the next one. */
-    private long lastHarmless;
+    private long pendingHarmlessCalls;
 
     private CounterState changeCounter = CounterState.UNKNOWN;
 
@@ -145,28 +147,31 @@ public final class WriteDetector {
         boolean allCounted = !current.calls().isEmpty()
                 && !before.calls().isEmpty()
                 && before.calls().entrySet().stream().allMatch(each -> current.calls(each.getKey()) >= each.getValue());
-        boolean called = !allCounted || !commands.isEmpty();
-        boolean onlyPolls = commands.stream().allMatch(WriteDetector::isPoll);
+        boolean mayHaveWriteCalls = !allCounted || !commands.isEmpty();
+        boolean onlyConsuming = commands.stream().allMatch(WriteDetector::isConsumingCommand);
         long changes = changesBetween(before, current);
         long harmless = current.harmlessCalls() - before.harmlessCalls();
+        // If the change counter is unavailable, the calls decide. If it grew, there was a write unless harmless calls
+        // alone explain the growth. If it stood still, calls count only if the counter seems not to work.
         boolean written;
         if (changes < 0) {
-            written = called || lastHadCalls;
+            written = mayHaveWriteCalls || hasUnconfirmedCalls;
         } else if (changes > 0) {
             changeCounter = CounterState.WORKING;
-            written = called || lastHadCalls || changes > harmless + lastHarmless;
+            written = mayHaveWriteCalls || hasUnconfirmedCalls || changes > harmless + pendingHarmlessCalls;
         } else {
-            changeCounter =
-                    changeCounter == CounterState.UNKNOWN && !onlyPolls ? CounterState.LIKELY_CONSTANT : changeCounter;
-            written = called && changeCounter == CounterState.LIKELY_CONSTANT;
+            changeCounter = changeCounter == CounterState.UNKNOWN && !onlyConsuming
+                    ? CounterState.LIKELY_CONSTANT
+                    : changeCounter;
+            written = mayHaveWriteCalls && changeCounter == CounterState.LIKELY_CONSTANT;
         }
         last = current;
-        lastHadCalls = called && !written;
-        lastHarmless = Math.max(0, harmless - Math.max(0, changes));
+        hasUnconfirmedCalls = mayHaveWriteCalls && !written;
+        pendingHarmlessCalls = Math.max(0, harmless - Math.max(0, changes));
         return new Verdict(written, commands);
     }
 
-    /** Negative if the server does not show them, or a save has hidden them. */
+    /** The number of changes between two samples; -1 if the server does not show it, or a save has reset the counter. */
     private static long changesBetween(CounterSample before, CounterSample current) {
         if (before.changes() < 0 || current.changes() < 0) {
             return -1;
@@ -177,7 +182,8 @@ public final class WriteDetector {
                 && (sameSave || current.saving())) {
             return current.changes() - before.changes();
         }
-        // The end of a save leaves the changes since its beginning.
+        // A finished save leaves in the counter the changes made since the save began. So 0 after a save that was
+        // already running means no change.
         return before.saving() && sameSave && current.changes() == 0 ? 0 : -1;
     }
 
@@ -204,12 +210,12 @@ public final class WriteDetector {
         return flags.elements().stream().anyMatch(flag -> "write".equals(flag.string()));
     }
 
-    /** Whether consumers call this command to look for work. */
-    public static boolean isPoll(String name) {
-        return POLLS.matcher(name).matches();
+    /** Whether a command, such as LPOP, changes nothing if there is no data. Idle consumers call such commands all the time. */
+    public static boolean isConsumingCommand(String name) {
+        return CONSUMING_COMMANDS.matcher(name).matches();
     }
 
-    /** For a command that is renamed, or a server that does not describe its commands. */
+    /** Whether a command writes, by the built-in lists. The fallback if COMMAND INFO does not describe the command. */
     public static boolean isKnownToWrite(String name) {
         String words = name.replace('|', ' ');
         return REWRITTEN.matcher(name).matches()

@@ -12,7 +12,10 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Polls one address for client writes. Offsets would not do, since pings and expiries move them too. Not thread-safe. */
+/**
+ * Polls the INFO counters of one server to detect client writes. Replication offsets cannot show that, since pings and expiries advance
+ * them too. Not thread-safe.
+ */
 final class WriteProbe {
 
     private final SourceNodes connections;
@@ -26,6 +29,10 @@ final class WriteProbe {
         this.runId = runId;
     }
 
+    /**
+     * Returns the node's activity since the previous poll. {@code UNREACHABLE} means that it is not serving as a primary: it is down, a
+     * replica, or loading.
+     */
     Activity poll(Node node) throws InterruptedException {
         hasCommandStats = false;
         try {
@@ -37,32 +44,37 @@ final class WriteProbe {
     }
 
     private Activity read(ServerConnection server) throws RetryLaterException, InterruptedException {
+        // Reply 0 is INFO, and reply 1 is INFO commandstats.
         List<Reply> replies = server.callAll(WriteDetector.SAMPLE_COMMANDS);
         InfoText info = replies.get(0).info();
         if (!"master".equals(info.field("role")) || "1".equals(info.field("loading"))) {
             return Activity.UNREACHABLE;
         }
-        Set<String> commands = CommandStats.calls(replies.get(1).info().text()).keySet();
-        hasCommandStats = !commands.isEmpty();
+        Set<String> calledCommands =
+                CommandStats.calls(replies.get(1).info().text()).keySet();
+        hasCommandStats = !calledCommands.isEmpty();
         boolean restarted = runId != null && !runId.equals(info.field("run_id"));
         if (detector == null || restarted) {
             detector = WriteDetector.from(replies, server);
             runId = info.field("run_id");
-            // All calls of a new process are new, except for the transactions that it has replayed from an AOF.
+            // There is no earlier sample to compare with, so the result is normally IDLE. But a restart resets the
+            // counters, so every command that they show has run since the previous poll. That is used only without an
+            // AOF, whose replayed transactions are counted too. Consuming commands such as LPOP are ignored, as they
+            // may have changed nothing.
             return restarted && "0".equals(info.field("aof_enabled"))
                     ? classify(
-                            commands,
-                            commands.stream()
-                                    .anyMatch(
-                                            name -> WriteDetector.isKnownToWrite(name) && !WriteDetector.isPoll(name)))
+                            calledCommands,
+                            calledCommands.stream()
+                                    .anyMatch(name -> WriteDetector.isKnownToWrite(name)
+                                            && !WriteDetector.isConsumingCommand(name)))
                     : Activity.IDLE;
         }
         WriteDetector.Verdict verdict = detector.next(replies, server);
         return classify(verdict.commands(), verdict.written() && WriteDetector.hasUsableCounters(replies));
     }
 
-    private static Activity classify(Set<String> commands, boolean written) {
-        if (commands.contains("flushall") || commands.contains("flushdb")) {
+    private static Activity classify(Set<String> calledCommands, boolean written) {
+        if (calledCommands.contains("flushall") || calledCommands.contains("flushdb")) {
             return Activity.FLUSHED;
         }
         return written ? Activity.WRITTEN : Activity.IDLE;

@@ -5,8 +5,8 @@ import java.util.OptionalLong;
 import java.util.TreeMap;
 
 /**
- * Records when each part of a stream arrived. Servers before Redis 7.0 send expiry times that are relative to the moment of
- * sending. That moment is unknown for bytes that were delayed. Thread-safe.
+ * Records when each part of a replication stream arrived. Servers before Redis 7.0 replicate relative expiry times, and the arrival time
+ * approximates the time that they are relative to. For bytes that may have been delayed, the time is recorded as unknown. Thread-safe.
  */
 public final class ArrivalTimes {
 
@@ -51,6 +51,7 @@ public final class ArrivalTimes {
         boolean isKnown = receivedOffset > delayedUntilOffset && nowMillis - silenceEndMillis >= STEP_MILLIS;
         Map.Entry<Long, Long> last = arrivalMillisByOffset.lastEntry();
         long arrivalMillis = isKnown ? nowMillis : NOT_KNOWN;
+        // Extends the last part if both times are unknown, or both are known and less than STEP_MILLIS apart.
         if (last != null
                 && isKnown == (last.getValue() != NOT_KNOWN)
                 && arrivalMillis - last.getValue() < STEP_MILLIS) {

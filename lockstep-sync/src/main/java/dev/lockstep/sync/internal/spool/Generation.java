@@ -26,7 +26,11 @@ public final class Generation {
     private final @Nullable SnapshotFile snapshot;
     private final Spool.Shared shared;
 
+    /**
+     * The metadata on disk. Its {@code snapshotBytes} is ARRIVING until the snapshot is synced to disk, and NONE if no snapshot is kept.
+     */
     private volatile SpoolRecord record;
+
     private final ArrivalTimes arrivals = new ArrivalTimes();
     private volatile long appliedOffset = -1;
     private boolean discarded;
@@ -109,7 +113,7 @@ public final class Generation {
         return record.snapshotBytes() == SpoolRecord.NONE ? null : snapshot;
     }
 
-    /** An empty list, which the caller closes. No other open list may have its name. */
+    /** Creates an empty list of key names in this generation's folder. The caller closes it. The name must be unique among open lists. */
     public KeyList newKeyList(String name) {
         return new KeyList(folder.resolve(name + ".keys"), shared.space());
     }
@@ -136,10 +140,13 @@ public final class Generation {
     }
 
     /**
-     * Whether a server has every write that the target has, so that it can continue this generation. The stream up to the end was received
-     * without a gap. A server that replaced another one may have lost what follows.
+     * Whether a server has every write that the target has applied, so that it may continue this generation. That holds if the target is
+     * not ahead of the buffered stream, if the server has the same replication ID, or if it branched off from that ID at or after the
+     * applied offset.
      */
     public boolean isContinuedBy(ReplicationInfo server) {
+        // history() is the replication ID, parentHistory() the previous ID, and parentCut() the offset at which the ID
+        // changed.
         return appliedOffset <= endOffset()
                 || server.position().history().equals(replicationId())
                 || (replicationId().equals(server.parentHistory()) && appliedOffset <= server.parentCut());
@@ -200,8 +207,8 @@ public final class Generation {
     }
 
     /**
-     * Deletes the files before an offset that the target holds. The latest of them stays while the spool has room, for a target
-     * server that restarts without its last writes.
+     * Deletes the stream files before an offset that the target has applied. While the spool has room, one more segment is kept, in case a
+     * target server restarts without its last writes.
      */
     public void release(long offset) throws IOException {
         arrivals.release(offset);

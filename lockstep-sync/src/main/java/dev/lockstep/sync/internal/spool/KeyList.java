@@ -23,6 +23,7 @@ import org.slf4j.LoggerFactory;
 public final class KeyList implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(KeyList.class);
     private static final int BUFFER_BYTES = 32 << 10;
+    /** An entry starts with the database number and the length of the key name. */
     private static final int HEADER_BYTES = 2 * Integer.BYTES;
 
     private final Path path;
@@ -42,14 +43,14 @@ public final class KeyList implements AutoCloseable {
         if (HEADER_BYTES + length > BUFFER_BYTES) {
             close();
         } else if (HEADER_BYTES + length > unwritten.remaining()) {
-            write();
+            flushBuffer();
         }
         if (isComplete) {
             unwritten.putInt(key.database()).putInt(length).put(key.name().duplicate());
         }
     }
 
-    private void write() {
+    private void flushBuffer() {
         if (!isComplete || !space.lend(this, unwritten.position())) {
             close();
             return;
@@ -77,12 +78,12 @@ public final class KeyList implements AutoCloseable {
         return isComplete;
     }
 
-    /** Whether no key was added. False once it is given up. */
+    /** Whether no key was added. False once the list is discarded. */
     public synchronized boolean isEmpty() {
         return isComplete && writtenBytes == 0 && unwritten.position() == 0;
     }
 
-    /** The keys that it has now. They end early if it is given up, so ask {@link #isComplete} afterwards. */
+    /** Iterates over the keys added so far. The iteration ends early if the list is discarded, so check {@link #isComplete} afterwards. */
     public synchronized Iterator<DatabaseKey> keys() {
         return new Keys(
                 writtenBytes, ByteBuffer.wrap(Arrays.copyOf(unwritten.array(), isComplete ? unwritten.position() : 0)));
@@ -146,7 +147,7 @@ public final class KeyList implements AutoCloseable {
         close();
     }
 
-    /** Gives it up, and frees its space. */
+    /** Discards the list, and frees its disk space. */
     @Override
     public synchronized void close() {
         isComplete = false;

@@ -28,7 +28,7 @@ final class SegmentReader {
     private long position;
     private long blockOffset = -1;
     private int blockLength;
-    private int blockIndex;
+    private int blockStartInWindow;
 
     SegmentReader(StreamSegment segment) throws IOException {
         this.segment = segment;
@@ -64,7 +64,7 @@ final class SegmentReader {
     /**
      * Reads the next block, which must begin at this offset.
      *
-     * @return the block's damage, and the reader does not move; null if the block is intact
+     * @return null on success; otherwise a description of the corruption, and the reader stays where it was
      */
     @Nullable
     String advance(long offset) throws IOException {
@@ -73,7 +73,7 @@ final class SegmentReader {
         }
         int index = (int) (position - windowPosition);
         int length = window.getInt(index);
-        int expected = window.getInt(index + 4);
+        int expectedChecksum = window.getInt(index + 4);
         if (length < 1 || length > StreamSegment.MAX_BLOCK_BYTES) {
             return "a block claims to have " + length + " bytes";
         }
@@ -81,12 +81,12 @@ final class SegmentReader {
             return "a block is cut off";
         }
         index = (int) (position - windowPosition) + StreamSegment.BLOCK_HEADER_BYTES;
-        if (StreamSegment.checksum(crc, scratch, offset, length, window.slice(index, length)) != expected) {
+        if (StreamSegment.checksum(crc, scratch, offset, length, window.slice(index, length)) != expectedChecksum) {
             return "the checksum of a block does not match";
         }
         blockOffset = offset;
         blockLength = length;
-        blockIndex = index;
+        blockStartInWindow = index;
         position += StreamSegment.BLOCK_HEADER_BYTES + (long) length;
         return null;
     }
@@ -95,7 +95,7 @@ final class SegmentReader {
     int copy(long offset, ByteBuffer into) {
         int skip = (int) (offset - blockOffset);
         int count = Math.min(blockLength - skip, into.remaining());
-        into.put(into.position(), window, blockIndex + skip, count);
+        into.put(into.position(), window, blockStartInWindow + skip, count);
         into.position(into.position() + count);
         return count;
     }

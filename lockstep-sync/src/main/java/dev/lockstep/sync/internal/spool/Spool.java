@@ -95,7 +95,7 @@ public final class Spool implements AutoCloseable {
         }
     }
 
-    /** Runs a task in the background, unless the spool is closed. The next {@link #open} then cleans up, or drops the generation. */
+    /** Runs a task in the background. If the spool is closed, the task is skipped, and the next {@link #open} cleans up instead. */
     private void runInBackground(Runnable task) {
         try {
             housekeeping.execute(task);
@@ -157,7 +157,7 @@ public final class Spool implements AutoCloseable {
         return shared.space().usedBytes();
     }
 
-    /** How many they may take. */
+    /** The maximum size of all files together. */
     long limitBytes() {
         return shared.space().limitBytes();
     }
@@ -170,7 +170,7 @@ public final class Spool implements AutoCloseable {
     /** Begins a generation with a snapshot of this position. */
     public Generation beginCopy(String replicationId, long offset) throws IOException {
         return begin(
-                new StreamStart(replicationId, offset, 0), true); // after a snapshot the stream says which database
+                new StreamStart(replicationId, offset, 0), true); // database 0, since a SELECT follows each snapshot
     }
 
     /** Begins a generation without a snapshot, because the target has everything before this position. */

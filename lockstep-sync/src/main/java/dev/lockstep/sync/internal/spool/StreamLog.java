@@ -39,7 +39,7 @@ final class StreamLog implements StreamBytes {
     private final Object appendLock = new Object();
 
     private final Object readLock = new Object();
-    /** Where the last read took place; guarded by {@code reading}. */
+    /** Positioned at the block that was read last; guarded by {@code readLock}. */
     private @Nullable SegmentReader reader;
 
     private StreamLog(Path folder, int segmentBytes, SpoolSpace space) {
@@ -204,17 +204,21 @@ final class StreamLog implements StreamBytes {
         return offset < end;
     }
 
+    /**
+     * Returns a reader at the block that has the byte after this offset. A sequential read continues with the next block; any other read
+     * starts at the nearest index entry.
+     */
     private SegmentReader seekToBlock(long offset) throws IOException {
         SegmentReader current = reader;
         if (current != null && current.has(offset)) {
             return current;
         }
-        long next;
+        long nextBlockOffset;
         if (current != null
                 && current.offset() >= 0
                 && current.offset() + current.length() == offset
                 && offset < current.segment.end()) {
-            next = offset;
+            nextBlockOffset = offset;
         } else {
             StreamSegment segment = segment(offset);
             if (current == null || current.segment != segment) {
@@ -225,15 +229,15 @@ final class StreamLog implements StreamBytes {
             // {the block's offset, its position in the file}
             long[] indexEntry = segment.floorIndexEntry(offset);
             current.seek(indexEntry[1]);
-            next = indexEntry[0];
+            nextBlockOffset = indexEntry[0];
         }
         do {
-            String damage = current.advance(next);
+            String damage = current.advance(nextBlockOffset);
             if (damage != null) {
-                throw new IOException(current.segment.file + " is damaged at offset " + next + ": " + damage
+                throw new IOException(current.segment.file + " is damaged at offset " + nextBlockOffset + ": " + damage
                         + ". The source has to send the rest again: remove the spool and start a new full copy");
             }
-            next += current.length();
+            nextBlockOffset += current.length();
         } while (!current.has(offset));
         return current;
     }

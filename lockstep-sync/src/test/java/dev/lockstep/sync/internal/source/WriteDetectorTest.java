@@ -75,7 +75,7 @@ class WriteDetectorTest {
     @Test
     void pollsAreTheCommandsThatTake() {
         assertThat("lpop brpop blmove brpoplpush bzpopmin blmpop zremrangebyscore xreadgroup xautoclaim".split(" "))
-                .allMatch(WriteDetector::isPoll);
-        assertThat("set lpush xadd incr expire flushall".split(" ")).noneMatch(WriteDetector::isPoll);
+                .allMatch(WriteDetector::isConsumingCommand);
+        assertThat("set lpush xadd incr expire flushall".split(" ")).noneMatch(WriteDetector::isConsumingCommand);
     }
 }

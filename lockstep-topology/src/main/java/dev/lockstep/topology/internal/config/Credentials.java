@@ -47,7 +47,10 @@ public record Credentials(RedisCredentialsProvider provider, boolean isApplicati
                 false);
     }
 
-    /** Redis 5 and proxies refuse an AUTH that names a user, also the default one. HELLO names that user by itself. */
+    /**
+     * A copy that omits the user name {@code default}, because Redis 5 and proxies reject an AUTH with a user name. For HELLO, Lettuce adds
+     * that name itself.
+     */
     Credentials withoutDefaultUser() {
         if (isApplicationProvided) {
             return this;
@@ -93,7 +96,7 @@ public record Credentials(RedisCredentialsProvider provider, boolean isApplicati
         return uri.withAuthentication(withTimeout(connectTimeout));
     }
 
-    /** Connections to this URI authenticate only when they open. */
+    /** Hides the provider's streaming support, so that connections to this URI authenticate only when they open. */
     public static void disableRenewal(RedisURI uri) {
         RedisCredentialsProvider provider = uri.getCredentialsProvider();
         uri.setCredentialsProvider(() -> provider.resolveCredentials());

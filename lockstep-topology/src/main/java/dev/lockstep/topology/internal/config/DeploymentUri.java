@@ -83,6 +83,7 @@ public record DeploymentUri(String uri) {
                 ? Deployment.Mode.STANDALONE
                 : Deployment.Mode.valueOf(schemeMatcher.group(2).toUpperCase(Locale.ROOT));
 
+        // The rest has the form [userInfo@]host[,host...][/path][?query][#fragment].
         String rest = uri.substring(colon + 3);
         String fragment = after(rest, '#');
         String query = after(before(rest, '#'), '?');
@@ -117,8 +118,8 @@ public record DeploymentUri(String uri) {
             builder.seeds(
                     Stream.concat(seeds.stream(), readers.stream()).distinct().toList());
         }
-        Login login = applyCredentials(at < 0 ? null : authority.substring(0, at), options, environment);
-        Login sentinelLogin = applySentinelCredentials(mode, options, environment);
+        Login login = parseLogin(at < 0 ? null : authority.substring(0, at), options, environment);
+        Login sentinelLogin = parseSentinelLogin(mode, options, environment);
         applyPrimaryNameAndDatabase(
                 builder, mode, path, percentDecode(fragment, "#name"), options.get("sentinelMasterId"));
         builder.timeout(parseDuration(options, "timeout", TimeoutDefaults.TIMEOUT));
@@ -137,8 +138,7 @@ public record DeploymentUri(String uri) {
         return new Parsed(builder, login, sentinelLogin, keyPassword(options), reader != null);
     }
 
-    private Login applyCredentials(
-            @Nullable String userInfo, Map<String, String> options, Map<String, String> environment) {
+    private Login parseLogin(@Nullable String userInfo, Map<String, String> options, Map<String, String> environment) {
         String user = null;
         String password = null;
         if (userInfo != null && !userInfo.isEmpty()) {
@@ -159,7 +159,7 @@ public record DeploymentUri(String uri) {
         }
     }
 
-    private Login applySentinelCredentials(
+    private Login parseSentinelLogin(
             Deployment.Mode mode, Map<String, String> options, Map<String, String> environment) {
         String user = options.get("sentinelUsername");
         String password = options.get("sentinelPassword");
@@ -196,12 +196,13 @@ public record DeploymentUri(String uri) {
         return Login.of(user, secretFile(option, file), Files.isRegularFile(file));
     }
 
+    /** The primary's name may be in the path, the fragment or the {@code sentinelMasterId} option; all that are given must agree. */
     private void applyPrimaryNameAndDatabase(
             Deployment.Builder builder,
             Deployment.Mode mode,
             String path,
             @Nullable String fragment,
-            @Nullable String option) {
+            @Nullable String sentinelMasterId) {
         List<String> segments = new ArrayList<>();
         for (String segment : path.split("/", -1)) {
             String text = percentDecode(segment, "path");
@@ -224,7 +225,7 @@ public record DeploymentUri(String uri) {
         if (!segments.isEmpty()) {
             builder.database(Integer.parseInt(segments.get(0)));
         }
-        for (String other : new String[] {fragment, option}) {
+        for (String other : new String[] {fragment, sentinelMasterId}) {
             if (other != null && !other.isEmpty()) {
                 if (name != null && !name.equals(other)) {
                     throw invalidUri("it names two primaries, " + name + " and " + other + "; give one");

@@ -26,6 +26,7 @@ public final class LettuceSettings {
                 .withPort(address.port())
                 .withDatabase(database)
                 .withTimeout(deployment.connectTimeout());
+        // isGreeted() is false for a proxy that rejects the handshake commands (HELLO, CLIENT).
         if (deployment.clientName() != null && deployment.isGreeted()) {
             uri.withClientName(deployment.clientName());
         }
@@ -34,6 +35,7 @@ public final class LettuceSettings {
         }
         RedisURI built =
                 login.credentials().addTo(uri, deployment.connectTimeout()).build();
+        // An empty library name and version keep Lettuce from sending CLIENT SETINFO.
         if (!deployment.isGreeted() || !NewerLettuceOptions.TOLERATES_REFUSED_SETINFO) {
             built.setLibraryName("");
             built.setLibraryVersion("");
@@ -43,7 +45,7 @@ public final class LettuceSettings {
 
     /** @param reauthenticate whether open connections log in again when a provider streams new credentials */
     public static ClientOptions options(
-            Deployment deployment, boolean reauthenticate, @Nullable Consumer<SslContextBuilder> keys) {
+            Deployment deployment, boolean reauthenticate, @Nullable Consumer<SslContextBuilder> sslCustomizer) {
         ClientOptions.Builder options = ClientOptions.builder()
                 .autoReconnect(false)
                 .disconnectedBehavior(ClientOptions.DisconnectedBehavior.REJECT_COMMANDS)
@@ -62,11 +64,11 @@ public final class LettuceSettings {
         if (reauthenticate) {
             options.reauthenticateBehavior(ClientOptions.ReauthenticateBehavior.ON_NEW_CREDENTIALS);
         }
-        if (keys != null) {
+        if (sslCustomizer != null) {
             options.sslOptions(SslOptions.builder()
                     .jdkSslProvider()
                     .handshakeTimeout(deployment.connectTimeout())
-                    .sslContext(keys)
+                    .sslContext(sslCustomizer)
                     .build());
         }
         return options.build();

@@ -4,11 +4,11 @@ import dev.lockstep.topology.SecretFile;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The login of this process at one kind of server: data nodes or sentinels.
+ * The credentials for one kind of server: data nodes or sentinels.
  *
- * @param username null: the default user, or the user that the provider names
- * @param password as it is known when the deployment is made; null: none is sent, or the provider gives it
- * @param provider the provider for each new connection; null: the fixed user and password count
+ * @param username null for the default user, or if the provider supplies the name
+ * @param password the password when the deployment was created; null if there is none, or only the provider has it
+ * @param provider supplies the credentials for each new connection; null to use the fixed user and password
  */
 public record Login(
         @Nullable String username,
@@ -17,7 +17,7 @@ public record Login(
 
     public static final Login NONE = new Login(null, null, null);
 
-    /** With a password that is read again at each new connection. */
+    /** A login whose password comes from a file. If {@code mayChange}, the file is read again for each new connection. */
     static Login of(@Nullable String username, SecretFile file, boolean mayChange) {
         PasswordFile passwords = new PasswordFile(username, file, mayChange);
         return new Login(username, passwords.password(), Credentials.from(passwords));
@@ -32,7 +32,7 @@ public record Login(
     }
 
     /** Whether the provider keeps sending new credentials for open connections. */
-    public boolean isRenewed() {
+    public boolean streamsCredentials() {
         return provider != null && provider.supportsStreaming();
     }
 

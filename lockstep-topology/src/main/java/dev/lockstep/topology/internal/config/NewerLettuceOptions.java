@@ -5,10 +5,13 @@ import io.lettuce.core.MaintNotificationsConfig;
 import io.lettuce.core.protocol.CommandType;
 import java.util.stream.Stream;
 
-/** Settings that only later releases of Lettuce know, and whose defaults do harm here. */
+/** Disables features that only newer Lettuce releases have, and that Lockstep does not want. */
 final class NewerLettuceOptions {
 
-    /** Lettuce 6.3, the last release without SPUBLISH, fails the handshake if the user may not run CLIENT SETINFO. */
+    /**
+     * False for Lettuce 6.3, which fails the handshake if the user may not run CLIENT SETINFO. That release is detected by its lack of
+     * SPUBLISH.
+     */
     static final boolean TOLERATES_REFUSED_SETINFO =
             Stream.of(CommandType.values()).anyMatch(type -> type.name().equals("SPUBLISH"));
 
@@ -24,7 +27,7 @@ final class NewerLettuceOptions {
         try {
             setting.run();
         } catch (LinkageError e) {
-            // An earlier release, which does not do what this switches off.
+            // An older Lettuce release, which lacks the feature.
         }
     }
 }

@@ -18,6 +18,8 @@ public record ConnectionStyle(boolean sentinel, boolean tls, String tlsMismatchH
         }
         boolean sentinelTls = deployment.sentinelTls() != null;
         String scheme = tls ? "use redis-sentinel://" : "use rediss-sentinel://";
+        // The hint flips the scheme's TLS. If the sentinels' setting differed, it now matches the scheme and
+        // sentinelTls can go; otherwise sentinelTls must preserve it.
         String sentinelOption = tls != sentinelTls
                 ? " without sentinelTls"
                 : sentinelTls

@@ -31,7 +31,11 @@ public final class Dialer {
     private volatile Deployment effectiveDeployment;
     private volatile boolean detectionDone;
 
-    /** @param detectProxy whether an endpoint may turn out to be such a proxy */
+    /**
+     * @param detectProxy whether to test for a proxy that rejects the handshake
+     * @param toCluster copies a deployment with the mode CLUSTER
+     * @param disableHandshake copies a deployment with the handshake disabled
+     */
     public Dialer(
             Deployment deployment,
             AsyncClient client,
@@ -78,14 +82,14 @@ public final class Dialer {
         Deployment noHandshake = disableHandshake.apply(effectiveDeployment);
         Deployment testSettings = noHandshake.toBuilder().database(0).build();
         return testHandshakeRejected(testSettings, address, rejectedWithError)
-                .thenCompose(once -> once
+                .thenCompose(rejectedOnce -> rejectedOnce
                         ? testHandshakeRejected(testSettings, address, rejectedWithError)
                         : CompletableFuture.completedFuture(false))
                 // An error reply, such as one about the password, says more than a closed connection.
                 .exceptionallyCompose(testFailure ->
                         CompletableFuture.failedFuture(ErrorReplies.of(testFailure) == null ? failure : testFailure))
-                .thenCompose(twice -> {
-                    if (!twice || detectionDone) {
+                .thenCompose(rejectedTwice -> {
+                    if (!rejectedTwice || detectionDone) {
                         return CompletableFuture.failedFuture(failure);
                     }
                     effectiveDeployment = noHandshake;
@@ -133,6 +137,8 @@ public final class Dialer {
     /** Synchronized because it switches the shared client's options, which Lettuce reads before {@code connectAsync} returns. */
     private synchronized CompletableFuture<StatefulRedisConnection<String, String>> open(
             Deployment settings, NodeAddress address) {
+        // isGreeted() means that the handshake is enabled. The client's options have it enabled if they fix no
+        // protocol version.
         if (settings.isGreeted() != (client.getOptions().getConfiguredProtocolVersion() == null)) {
             client.setOptions(settings.clientOptions());
         }

@@ -29,7 +29,7 @@ public final class HandshakeTimeoutCustomizer implements NettyCustomizer {
     private static final int MAX_TIMEOUT_FACTOR = 4;
 
     private final NettyCustomizer delegate;
-    /** For the servers whose last handshake took longer than the timeout: how many times as long the next may take. */
+    /** The multiplier of the connect timeout for each server whose last handshake was slow; 1 for servers without an entry. */
     private final Map<SocketAddress, Integer> timeoutFactors = new ConcurrentHashMap<>();
 
     private volatile boolean backoffEnabled;
@@ -39,7 +39,9 @@ public final class HandshakeTimeoutCustomizer implements NettyCustomizer {
         this.delegate = delegate;
     }
 
-    /** From now on, each timeout doubles the limit of the next handshake. An overloaded endpoint would otherwise finish none. */
+    /**
+     * From now on, each timeout doubles the limit of the next handshake. Otherwise no handshake with an overloaded endpoint would finish.
+     */
     public void enableBackoff() {
         backoffEnabled = true;
     }
@@ -53,7 +55,7 @@ public final class HandshakeTimeoutCustomizer implements NettyCustomizer {
     public void afterChannelInitialized(Channel channel) {
         SslHandler tls = channel.pipeline().get(SslHandler.class);
         if (tls != null) {
-            tls.setHandshakeTimeoutMillis(0); // Lettuce's handshake ends only after that of TLS
+            tls.setHandshakeTimeoutMillis(0); // disabled: the timeout of Lettuce's handshake covers TLS too
         }
         ChannelHandlerContext handshakeContext = channel.pipeline().context(RedisHandshakeHandler.class);
         channel.pipeline().addBefore(handshakeContext.name(), null, new TimeoutStarter(handshakeContext));
@@ -64,6 +66,7 @@ public final class HandshakeTimeoutCustomizer implements NettyCustomizer {
         SocketAddress server = channel.remoteAddress();
         int factor = server == null ? 1 : timeoutFactors.getOrDefault(server, 1);
         long timeoutMillis = channel.config().getConnectTimeoutMillis();
+        // Drop the multiplier if this handshake finishes within the normal timeout.
         if (server != null && factor > 1) {
             AtomicBoolean slow = new AtomicBoolean();
             StallAwareTimeout.start(

@@ -123,12 +123,12 @@ public final class ProbeConnection<C extends StatefulConnection<String, String>>
         return Long.MAX_VALUE;
     }
 
-    /** Makes the next attempt due at once, since somebody else has got a connection. */
+    /** Skips the backoff if disconnected. Called when another connection to this server has succeeded. */
     public void retryNow() {
         retryNow = connection == null;
     }
 
-    /** Notes that the server has answered, so that the next loss is followed by an attempt at once. */
+    /** Called when the server has replied, so that the next loss is followed by an immediate reconnect. */
     public void resetBackoff() {
         attempts = 0;
     }
@@ -167,6 +167,7 @@ public final class ProbeConnection<C extends StatefulConnection<String, String>>
             return;
         }
         currentAttempt = null;
+        // This attempt was a redial: keep the existing connection if it failed, and retire that connection otherwise.
         if (connection != null) {
             if (opened == null) {
                 return;

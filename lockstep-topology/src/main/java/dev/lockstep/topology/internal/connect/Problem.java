@@ -29,7 +29,7 @@ public record Problem(Kind kind, String text, boolean permanent, ProblemCause ca
     public static final Problem NOT_POLLED =
             new Problem(Kind.UNREACHABLE, Node.NOT_ASKED, false, ProblemCause.NOT_POLLED);
 
-    /** For an address that has replied before, so that no hint about TLS settings is needed. */
+    /** Used for an address that has replied before, which is why its text has no hint about TLS settings. */
     public static final Problem CLOSES_NEW_CONNECTIONS = new Problem(
             Kind.UNREACHABLE, "it closes new connections, as a proxy does that has no server behind it", false);
 

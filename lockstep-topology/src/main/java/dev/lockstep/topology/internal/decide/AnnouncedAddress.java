@@ -11,7 +11,10 @@ import org.jspecify.annotations.Nullable;
 public final class AnnouncedAddress {
     /* A server in a container announces its internal address by default. It is running, so advice to restart it would not help. */
 
-    /** Replicas acknowledge every second. One that died or froze is attached for up to a minute more. */
+    /**
+     * Replicas acknowledge every second. The primary still lists a dead or frozen replica for up to a minute, so being listed is not
+     * enough.
+     */
     private static final long MAX_ACK_AGE_SECONDS = 3;
 
     private AnnouncedAddress() {}
@@ -19,7 +22,7 @@ public final class AnnouncedAddress {
     /**
      * Adds a hint to the node's problem if its announced address may be the cause.
      *
-     * @param primaryInfo its primary's INFO; null without a primary that answers, and for a primary
+     * @param primaryInfo the INFO of the node's primary; null if that is unreachable, or if the node is itself the primary
      */
     public static Node withAddressHint(Node node, @Nullable ReplicationInfo primaryInfo, Deployment deployment) {
         String problem = String.valueOf(node.problem());

@@ -65,10 +65,10 @@ public record PreferredHosts(Map<String, String> hostByNodeId, boolean prefersHo
     }
 
     /**
-     * A node of the reporting node's map, with the address that this process is to use, and its other address as the alias.
+     * Returns the node with the address that this process should connect to, and its other address as the alias.
      *
-     * @param polledAddress the address at which the reporting node was asked
-     * @param translation outranks the preferred host: a user who translates a node's IP address knows how to reach it
+     * @param polledAddress the address of the node that sent the reply
+     * @param translation the user's address translation. If it changes the node's announced address, it overrides the preferred host
      */
     ClusterNode withReachableAddress(
             ClusterNode node, NodeAddress polledAddress, UnaryOperator<NodeAddress> translation) {
@@ -96,7 +96,7 @@ public record PreferredHosts(Map<String, String> hostByNodeId, boolean prefersHo
                 : node.withAddresses(preferred, translated);
     }
 
-    /** Null for the address that CLUSTER NODES reports. */
+    /** The node's preferred host. Empty means the polled host, and null means the address from CLUSTER NODES. */
     private @Nullable String preferredHost(ClusterNode node) {
         String host = hostByNodeId.get(node.id());
         if (host == null && unknownEndpoint) {

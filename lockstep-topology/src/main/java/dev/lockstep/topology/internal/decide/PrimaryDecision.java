@@ -136,7 +136,7 @@ public record PrimaryDecision(
                         || (observations.formerProcessMayRemain() && !continues));
     }
 
-    /** Empty if the node shows none. */
+    /** The node's replication ID; empty if it reports none. */
     private static String historyOf(NodeState node) {
         return Objects.requireNonNullElse(node.history(), "");
     }
@@ -151,7 +151,7 @@ public record PrimaryDecision(
         }
         AcceptedPrimary start =
                 new AcceptedPrimary(named.address(), false, historyOf(named), report.epoch(), nowNanos, Set.of());
-        // While the sentinels agree on a primary that is well, a second one is a replica that somebody has detached.
+        // If the sentinels agree on a healthy primary, any second primary is a detached replica, not a successor.
         boolean agreed = observations.namedPrimaries().size() > 1
                 && observations.namedByMajority() != null
                 && observations.namedPrimaries().stream()
@@ -166,6 +166,7 @@ public record PrimaryDecision(
                 : new PrimaryDecision(previous, null);
     }
 
+    /** Keeps the current primary, updates its epoch, and records other nodes that are primaries at the same time as detached. */
     private static AcceptedPrimary reconfirm(
             AcceptedPrimary previous, NodeState current, ShardObservations observations, long nowNanos) {
         long epoch = previous.epoch();
@@ -191,11 +192,13 @@ public record PrimaryDecision(
     /** Applies rules 3a to 3c; null if none matches. */
     private static @Nullable PrimaryDecision findSuccessor(
             AcceptedPrimary previous, @Nullable NodeState current, ShardObservations observations, long nowNanos) {
+        // Rule 3a.
         NamedPrimary newest = observations.namedInHighestEpoch();
         if (newest != null && isConfirmedNewerPrimary(newest, previous, observations)) {
             return accept(
                     newest.primary(), newest.epoch(), observations, nowNanos, "somebody names it in a newer epoch");
         }
+        // Rule 3b.
         if (current != null && current.isReachableReplica()) {
             NodeState source = observations.primaryWithHistoryOf(current);
             NodeState followed = source != null ? source : observations.primaryOf(current);
@@ -219,6 +222,8 @@ public record PrimaryDecision(
                 }
             }
         }
+        // Rule 3c. While the sentinels consider the primary healthy they have promoted nobody, so only its address can
+        // have changed.
         if (current != null && !current.reachable() && observations.isHealthyForSentinels(current.address())) {
             return findAtOtherAddress(previous, current, observations, nowNanos);
         }
@@ -243,16 +248,19 @@ public record PrimaryDecision(
                         "it continues the former one's history");
     }
 
-    /** The primary under another address, as when a service swaps the nodes behind its endpoints for writes and for reads. */
+    /**
+     * Finds a primary with the same history at another address, as when a managed service swaps the nodes behind its write and read
+     * endpoints. If histories are unknown, the former primary must be demoted or past the grace period. Null if none is found.
+     */
     private static @Nullable PrimaryDecision findAtOtherAddress(
             AcceptedPrimary previous, @Nullable NodeState current, ShardObservations observations, long nowNanos) {
-        boolean gone = (current != null && current.isReachableReplica())
+        boolean formerPrimaryGone = (current != null && current.isReachableReplica())
                 || nowNanos - previous.verifiedAtNanos() >= GRACE_PERIOD_NANOS;
         boolean historyKnown = !previous.history().isEmpty();
         if ((current != null
                         && current.isReachablePrimary()
                         && historyOf(current).equals(previous.history()))
-                || !(historyKnown || gone)) {
+                || !(historyKnown || formerPrimaryGone)) {
             return null;
         }
         return observations.allNodes().stream()

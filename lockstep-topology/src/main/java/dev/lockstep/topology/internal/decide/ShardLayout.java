@@ -91,6 +91,7 @@ public record ShardLayout(List<ShardEntry> shards) {
         }
 
         ShardLayout build() {
+            // Existing shards keep their names, possibly under a new owner.
             Set<String> assignedOwners = new HashSet<>();
             previous.shards.forEach(shard -> assignedOwners.add(shard.ownerId()));
             for (ShardEntry shard : previous.shards) {
@@ -100,6 +101,8 @@ public record ShardLayout(List<ShardEntry> shards) {
                     shardNameByOwner.put(ownerId, shard.name());
                 }
             }
+            // The remaining slot owners become new shards, as do nodes that report themselves as primaries without
+            // slots.
             slotsByOwner.keySet().stream().sorted().forEach(this::addShardIfNew);
             nodes.values().stream()
                     .filter(node ->
@@ -107,6 +110,7 @@ public record ShardLayout(List<ShardEntry> shards) {
                     .map(ClusterNode::id)
                     .sorted()
                     .forEach(this::addShardIfNew);
+            // Assign every node to its shard.
             Map<String, Set<String>> members = new HashMap<>();
             shardNameByOwner.forEach((ownerId, name) ->
                     members.computeIfAbsent(name, n -> new HashSet<>()).add(ownerId));
@@ -126,7 +130,11 @@ public record ShardLayout(List<ShardEntry> shards) {
             return new ShardLayout(shards);
         }
 
-        /** The id of the node that claims the shard's slots now; null if the shard no longer exists. */
+        /**
+         * The ID of the member that now owns most of the shard's previous slots; null if the shard no longer exists.
+         *
+         * @param assignedOwners the nodes that already own a shard, and so cannot take this one over
+         */
         private @Nullable String currentOwnerOf(ShardEntry shard, Set<String> assignedOwners) {
             String bestOwner = shard.ownerId();
             int maxOverlap = countCommonSlots(shard.slots(), slotsByOwner.getOrDefault(bestOwner, List.of()));
@@ -142,6 +150,8 @@ public record ShardLayout(List<ShardEntry> shards) {
             if (maxOverlap > 0 || slotsByOwner.containsKey(bestOwner)) {
                 return bestOwner;
             }
+            // The shard has no slots. It survives if its owner is still a primary, or now replicates from another
+            // member that is a primary.
             ClusterNode node = nodes.get(shard.ownerId());
             if (node == null) {
                 return null;

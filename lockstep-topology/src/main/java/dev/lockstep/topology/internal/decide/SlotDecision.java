@@ -124,6 +124,8 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
 
     /** The replies of the nodes that belong to the cluster of the previous decision. */
     private static List<ClusterReply> repliesOfMembers(SlotDecision previous, List<ClusterReply> allReplies) {
+        // Start from the previous slot owners or, if none of them replied, from all previous members. If none of those
+        // replied either, accept every reply.
         Set<String> memberIds = new HashSet<>(previous.slots.byOwner().keySet());
         if (allReplies.stream()
                 .noneMatch(reply -> memberIds.contains(reply.slotMap().myself().id()))) {
@@ -133,6 +135,7 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
                 .noneMatch(reply -> memberIds.contains(reply.slotMap().myself().id()))) {
             return allReplies;
         }
+        // Transitive closure: trusting a reply makes every node that it lists a member.
         List<ClusterReply> trusted = new ArrayList<>();
         List<ClusterReply> others = new ArrayList<>(allReplies);
         for (boolean grown = true; grown; ) {
@@ -175,10 +178,11 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
     private static SlotMap assignSlots(
             SlotMap previous,
             Map<String, ClusterNode> claims,
-            Map<String, ClusterNodes> ownMaps,
+            Map<String, ClusterNodes> mapsByReporterId,
             boolean majorityReplied) {
         @Nullable String[] owners = new @Nullable String[KeySlot.COUNT];
         long[] epochs = new long[KeySlot.COUNT];
+        // First, give each slot to the claim with the highest epoch.
         for (ClusterNode claim : claims.values()) {
             for (SlotRange range : claim.slots()) {
                 for (int slot = range.first(); slot <= range.last(); slot++) {
@@ -193,9 +197,11 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
                 }
             }
         }
+        // Then, unless a higher epoch claims a slot or its previous owner was forgotten, that owner's own map decides.
+        // Without an up-to-date map from it, it keeps the slot.
         Map<String, @Nullable String[]> ownersByNode = new HashMap<>();
         for (SlotMap.Claim accepted : previous.claims()) {
-            ClusterNodes reply = ownMaps.get(accepted.owner());
+            ClusterNodes reply = mapsByReporterId.get(accepted.owner());
             boolean isOutdated = reply != null && reply.myself().epoch() < accepted.epoch();
             @Nullable
             String[] ownerView = reply == null || isOutdated
@@ -232,6 +238,8 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
                 announced = announced == null ? entry.node().address() : announced;
                 alias = alias == null ? entry.node().alias() : alias;
             }
+            // In order of preference: the previous address if usable, the announced address if usable, an address at
+            // which the node replies, and then the announced or previous address regardless.
             NodeAddress previousAddress = previous == null ? null : previous.address();
             if (previousAddress != null && mayBeAt(node, previousAddress)) {
                 return node.withAddresses(previousAddress, previousAddress.equals(announced) ? alias : announced);
@@ -241,7 +249,7 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
             return node.withAddresses(best, best == null || best.equals(announced) ? alias : announced);
         }
 
-        /** Whether the node may be there: it answers there, or no node has answered there yet. */
+        /** Whether the node replies at the address, or no node does and the address is not known to be disconnected. */
         private boolean mayBeAt(ClusterNode node, NodeAddress address) {
             String idAtAddress = nodeIdByAddress.get(address);
             return idAtAddress == null ? !disconnected.contains(address) : idAtAddress.equals(node.id());

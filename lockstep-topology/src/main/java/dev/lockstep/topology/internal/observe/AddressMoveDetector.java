@@ -45,7 +45,7 @@ final class AddressMoveDetector {
     /** The servers are healthy, so test connections are rarer than reconnects in an outage. */
     private static final int DIAL_DELAY_FACTOR = 4;
 
-    /** One server as a connection has found it. */
+    /** The run ID and the replication status (role and INFO) of the server that a connection has reached. */
     record ObservedServer(@Nullable String runId, Standing status) {
 
         int replicaCount() {
@@ -68,10 +68,12 @@ final class AddressMoveDetector {
     private @Nullable String formerHistory;
 
     private @Nullable String lastWarnedHistory;
-    /** The histories that were left for a better one. To return to one would spread the writes over both. */
+    /** The histories of primaries that were given up for a better primary. Switching back would split the writes between both servers. */
     private final Set<String> abandonedHistories = new HashSet<>();
 
+    /** Whether the minute of test connections is running. */
     private boolean windowOpen;
+
     private boolean probeInFlight;
     private long windowStartNanos;
     private long lastProbeNanos;
@@ -84,7 +86,10 @@ final class AddressMoveDetector {
         this.onBetterPrimary = onBetterPrimary;
     }
 
-    /** Checks the reachable primary for signs of a move, and opens a test connection if one is due. Returns when to call again. */
+    /**
+     * Checks the reachable primary for signs of a move, and opens a test connection if one is due. Returns when to call again;
+     * {@code Long.MAX_VALUE} if nothing is scheduled.
+     */
     long poll(NodeProbe primary, long nowNanos) {
         ObservedServer before = currentPrimary;
         ObservedServer latest = new ObservedServer(primary.runId(), new Standing(Role.PRIMARY, primary.info()));
@@ -121,6 +126,7 @@ final class AddressMoveDetector {
     }
 
     static long minProbeIntervalNanos(ProbeContext context) {
+        // Based on the reconnect delay after one attempt while calls are waiting.
         return DIAL_DELAY_FACTOR * context.schedule().dialDelayNanos(1, true);
     }
 

@@ -86,12 +86,14 @@ final class ClusterShards implements Shards {
             // The merged map counts as one reporter of the primary. The two false flags apply only to sentinels.
             primaryChanged |= tracker.decidePrimary(namedPrimary(entry), 1, false, false, discoveryComplete, nowNanos);
         }
+        // While no slot has an owner, reconnect to the seeds (the addresses in the URI), which may lead to another
+        // node next time.
         dueNanos = Math.min(
                 dueNanos, nodes.redial(probe -> hasNoSlotOwners() && isSeed(probe) && probe.isReachable(), nowNanos));
         return primaryChanged ? nowNanos : dueNanos;
     }
 
-    /** Whether no slot has an owner. A seed may then have led to a node that has just been replaced, and knows no other yet. */
+    /** Whether no slot has an owner, as when a seed has led to a new node that has not joined the cluster yet. */
     private boolean hasNoSlotOwners() {
         return decision.slots().claims().isEmpty();
     }
@@ -254,6 +256,10 @@ final class ClusterShards implements Shards {
         return probe;
     }
 
+    /**
+     * Polls the nodes that are due, and returns the next due time. During a failover, a few healthy primaries are polled faster, since
+     * their slot maps will show the promotion.
+     */
     private long pollNodes(long nowNanos) {
         long heartbeatNanos = context.healthyIntervalNanos();
         long dueNanos = Long.MAX_VALUE;
@@ -338,6 +344,7 @@ final class ClusterShards implements Shards {
                 .toList();
     }
 
+    /** True once every shard with slots has a verified primary or, after the connect timeout, at least one shard has. */
     @Override
     public boolean isVerified(long nowNanos) {
         boolean connectTimeoutElapsed = nowNanos - firstMapAtNanos >= context.connectTimeoutNanos();

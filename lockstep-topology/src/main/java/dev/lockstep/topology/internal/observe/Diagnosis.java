@@ -116,6 +116,8 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
         if (findings.isEmpty()) {
             findings.add(new Finding("its servers", Problem.temporarilyUnreachable("none has answered yet")));
         }
+        // If sentinels reply but their primary is unreachable, the kind is NO_PRIMARY. Otherwise it is the most
+        // informative kind found.
         Kind kind = anySentinelReachable && findings.get(0).problem().kind() == Kind.UNREACHABLE
                 ? Kind.NO_PRIMARY
                 : findings.stream()
@@ -136,7 +138,7 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
                 kind, "No verified primary for " + deployment + ". " + text + adviceFor(kind) + timeoutHint, causes);
     }
 
-    /** In a cluster of which some primaries answer, the healthy nodes explain nothing. */
+    /** The nodes to name in the message: only the failing nodes of a cluster that has a reachable primary, otherwise all. */
     private List<NodeProbe> nodesToReport() {
         List<NodeProbe> failing =
                 nodes.stream().filter(node -> !isHealthy(node)).toList();
@@ -164,6 +166,7 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
         if (node.state().role() == Role.REPLICA) {
             String description =
                     "it says that it is a replica" + (info == null ? "" : " and follows " + info.primary());
+            // The advice depends on the mode: cluster, standalone (no sentinels), or Sentinel.
             return new Finding(
                     server,
                     new Problem(

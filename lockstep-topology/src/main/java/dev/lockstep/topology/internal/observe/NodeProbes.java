@@ -22,7 +22,7 @@ final class NodeProbes {
     private final Membership membership = new Membership();
     private final Map<NodeAddress, NodeProbe> probes = new LinkedHashMap<>();
 
-    /** The addresses that now lead to another server than the one that their probe is connected to. */
+    /** The addresses that are confirmed to lead to a different server now, and whose probes have yet to reconnect. */
     private final Set<NodeAddress> movedAddresses = new HashSet<>();
 
     NodeProbes(ProbeContext context) {
@@ -54,15 +54,17 @@ final class NodeProbes {
     }
 
     /**
-     * Called when a new connection to the address has reached another server than its probe. Makes the probe poll at once, and reconnect if
-     * the address has moved.
+     * Called when a new connection to the address has reached a different server than the probe's connection. One mismatch does not prove a
+     * move, since a load balancer may have several servers, so it only triggers an immediate poll.
+     *
+     * @param moveConfirmed whether the caller has concluded that the address was repointed; the probe then also reconnects
      */
-    void onConnectionMismatch(NodeAddress address, boolean hasMoved, long nowNanos) {
+    void onConnectionMismatch(NodeAddress address, boolean moveConfirmed, long nowNanos) {
         NodeProbe probe = probes.get(address);
         if (probe != null) {
             probe.connector.retryNow();
             probe.suspect(nowNanos);
-            if (hasMoved && !probe.isDisconnected()) {
+            if (moveConfirmed && !probe.isDisconnected()) {
                 movedAddresses.add(address);
             }
         }
@@ -73,11 +75,15 @@ final class NodeProbes {
         long dueNanos = Long.MAX_VALUE;
         movedAddresses.retainAll(probes.keySet());
         for (NodeProbe probe : probes.values()) {
+            // Wait for the first reply, which identifies the server. Otherwise a slow process could keep replacing
+            // connections before any of them has replied.
             if (probe.isAwaitingFirstReply()) {
-                continue; // or a slow watcher would never learn which server the new connection has reached
+                continue;
             }
             if (mayHaveMoved.test(probe) || movedAddresses.contains(probe.address())) {
                 long nextAttemptNanos = probe.connector.redial(nowNanos);
+                // Long.MAX_VALUE means that the probe is connecting or has no connection, so no further redial is
+                // needed.
                 if (nextAttemptNanos == Long.MAX_VALUE) {
                     movedAddresses.remove(probe.address());
                 }
@@ -107,7 +113,7 @@ final class NodeProbes {
         return probes.values();
     }
 
-    /** Whether there are some, and each has answered or failed. */
+    /** Whether there is at least one probe, and every probe has had a reply or a failure. */
     boolean allAttempted() {
         return !probes.isEmpty() && probes.values().stream().allMatch(NodeProbe::wasAttempted);
     }

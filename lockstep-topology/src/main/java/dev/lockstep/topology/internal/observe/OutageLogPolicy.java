@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class OutageLogPolicy {
 
-    /** A switchover, and a failover that the servers agree on quickly, are over by then. */
+    /** Shorter outages, such as a switchover or a quick failover, are not logged. */
     static final long MIN_LOGGED_OUTAGE_NANOS = Duration.ofSeconds(1).toNanos();
 
     private static final double NANOS_PER_SECOND = 1e9;

@@ -61,7 +61,7 @@ final class SentinelGroup {
         Map<String, NodeAddress> addressById = new LinkedHashMap<>();
         for (SentinelProbe probe : probes.values()) {
             if (probe.id() != null && probe.isReachable()) {
-                // a sentinel that is probed under some address is not probed under another one too; seeds come first
+                // Poll each sentinel at one address only; seeds are preferred.
                 addressById.putIfAbsent(probe.id(), probe.address());
             }
         }
@@ -105,6 +105,7 @@ final class SentinelGroup {
 
     /** Starts polling an unlisted sentinel. It is dropped again if it stays unreachable while others reply. */
     void introduce(NodeAddress sentinel, long nowNanos) {
+        // false: this is not a complete list, so no member is dropped.
         membership.update(Set.of(sentinel), false, nowNanos);
         add(sentinel);
     }
@@ -127,7 +128,9 @@ final class SentinelGroup {
         return new ArrayList<>(namedPrimaries.values());
     }
 
-    /** Whether none that answers flags its primary, as with {@code disconnected}, {@code s_down} or {@code failover_in_progress}. */
+    /**
+     * Whether no reachable sentinel flags the primary, for example as {@code disconnected}, {@code s_down} or {@code failover_in_progress}.
+     */
     boolean isPrimaryUnflagged() {
         return currentReports().stream().allMatch(report -> report.flags().equals("master"));
     }
@@ -164,7 +167,7 @@ final class SentinelGroup {
         return !ids.isEmpty() && ids.stream().noneMatch(trustedIds::contains);
     }
 
-    /** Whether no sentinel would promote this replica: all that are known answer, and list it with priority 0. */
+    /** Whether no sentinel would promote this replica: every known sentinel is reachable, and lists it with priority 0. */
     boolean wouldNeverPromote(NodeAddress replica) {
         List<SentinelProbe> reachable = reachableProbes();
         return !reachable.isEmpty()
@@ -212,7 +215,7 @@ final class SentinelGroup {
         return nodes;
     }
 
-    /** Every data node that a sentinel that answers lists or names. */
+    /** Every primary and replica that a reachable sentinel reports. */
     Set<NodeAddress> dataNodes() {
         Set<NodeAddress> nodes = new HashSet<>();
         for (SentinelReport report : currentReports()) {
@@ -222,7 +225,9 @@ final class SentinelGroup {
         return nodes;
     }
 
-    /** By the last answer of each sentinel, reachable or not; null before the first. */
+    /**
+     * The failover estimate for the longest {@code down-after-milliseconds} that any sentinel last reported; null before the first report.
+     */
     @Nullable
     FailoverTiming failoverTiming() {
         return probes.values().stream()

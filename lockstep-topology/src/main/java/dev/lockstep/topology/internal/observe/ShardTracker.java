@@ -44,7 +44,7 @@ import org.slf4j.LoggerFactory;
  */
 final class ShardTracker {
 
-    /** Keeps its released name: the CLI, and perhaps users, set the level of the outage warnings by it. */
+    /** The logger name is fixed: the CLI, and perhaps users, configure the level of outage warnings by it. */
     private static final Logger LOG = LoggerFactory.getLogger("dev.lockstep.topology.ShardWatch");
 
     /** Keeps cycles frequent in an outage: some decisions depend on elapsed time, and calls may start waiting. */
@@ -53,12 +53,12 @@ final class ShardTracker {
     private static final long STARTUP_GRACE_NANOS = Duration.ofSeconds(5).toNanos();
 
     /**
-     * How many consecutive connections must reach a new process before it counts as the only one at the primary's address. Low for a server
-     * that never had a replica: a second primary is unlikely, and its restart should not wait long.
+     * How many consecutive connections must reach a new process before it counts as the only server at the primary's address. This low
+     * value applies if the primary never had a replica: a second primary is then unlikely, and calls should resume soon after a restart.
      */
     private static final int CONFIRMATIONS_WITHOUT_REPLICAS = 4;
 
-    /** The same while seeking a better primary. Limited, because that primary may be gone if its report was late. */
+    /** The number of such connections while {@link #seekingBetterPrimary}. It is finite because the better primary may be gone by now. */
     private static final int CONFIRMATIONS_WHILE_SEEKING = 15;
 
     private final String name;
@@ -72,12 +72,15 @@ final class ShardTracker {
     private @Nullable String primaryRunId;
 
     private boolean hadReplicas;
-    /** Whether a connection has found a better primary at the address, which the probe has yet to find. */
+    /**
+     * Whether another connection to the primary's address has reached a preferable primary, such as its successor, which the probe has not
+     * reached yet.
+     */
     private boolean seekingBetterPrimary;
-    /** From the last primary whose capabilities were detected. */
+    /** The client guarantees that do not hold, according to the last primary whose capabilities were detected. */
     private Map<Promise, UnkeptReason> unkeptPromises = Map.of();
 
-    /** @param diagnosis of the whole deployment */
+    /** @param diagnosis explains why the deployment has no primary, for the outage warning */
     ShardTracker(String name, ProbeContext context, Supplier<Diagnosis> diagnosis) {
         this.name = name;
         this.context = context;
@@ -164,7 +167,7 @@ final class ShardTracker {
                                 && ReplicationAddresses.hasOnlineReplica(primaryInfo, other.address()));
     }
 
-    /** Whether the primary is missing, silent, demoted or suspected. */
+    /** Whether the primary is missing, unreachable or demoted, or a caller has reported a problem with it. */
     boolean isFailoverSuspected() {
         NodeAddress primary = accepted.writableAddress();
         NodeProbe probe = primary == null ? null : members.get(primary);
@@ -245,7 +248,10 @@ final class ShardTracker {
         return info != null && !info.replicas().isEmpty();
     }
 
-    /** Makes the probe seek the primary of this history, which a connection has found at the same address. */
+    /**
+     * Adopts the history of a preferable primary that another connection has reached at the same address. The probe then reconnects until
+     * it reaches that server too.
+     */
     void seekPrimary(ReplicationInfo better, long nowNanos) {
         LOG.info(
                 "Shard {}: {} leads to another primary now, of history {}",
@@ -348,7 +354,7 @@ final class ShardTracker {
         return nowNanos - startedAtNanos >= context.connectTimeoutNanos();
     }
 
-    /** Whether every probe had the time to connect also from a JVM that has just started. */
+    /** Whether every probe has had time to connect, even in a JVM that has just started. */
     boolean hasStartupGraceElapsed(long nowNanos) {
         return nowNanos - startedAtNanos >= STARTUP_GRACE_NANOS;
     }
@@ -369,9 +375,10 @@ final class ShardTracker {
         // One process may be listed under two addresses, a name and an IP: it is one copy of the data
         Set<String> seenRunIds = new HashSet<>();
         Node primaryNode = probe == null ? null : probe.node();
+        // Recorded even if the primary is unreachable. Otherwise, once demoted, it could appear as a replica under its
+        // other address and confirm its own last writes.
         if (primaryNode != null && primaryNode.runId() != null) {
-            seenRunIds.add(
-                    primaryNode.runId()); // even if unreachable: once demoted, it must not confirm its own last writes
+            seenRunIds.add(primaryNode.runId());
         }
         ReplicationInfo primaryInfo = primaryNode == null || !primaryNode.reachable() ? null : primaryNode.info();
         List<Node> replicas = members.values().stream()

@@ -88,14 +88,11 @@ final class SingleShard implements Shards {
                 .filter(probe -> context.aliases().canonical(probe.address()).equals(probe.address()))
                 .toList());
         dueNanos = Math.min(dueNanos, tracker.pollMembers(nowNanos));
+        // A seed that is only an alias of another node is polled too, since it may be repointed.
         for (NodeProbe probe : nodes.all()) {
             if (isSeed(probe) && !tracker.members().contains(probe)) {
                 dueNanos = Math.min(
-                        dueNanos,
-                        probe.poll(
-                                nowNanos,
-                                context.healthyIntervalNanos(),
-                                tracker.isFailoverSuspected())); // an alias now, but it may move
+                        dueNanos, probe.poll(nowNanos, context.healthyIntervalNanos(), tracker.isFailoverSuspected()));
             }
         }
         boolean newSentinelGroup = sentinels != null && sentinels.isNewGroup();
@@ -156,17 +153,17 @@ final class SingleShard implements Shards {
             if (probe != primary
                     && candidates.contains(probe.address())
                     && !probe.state().isReachableReplica()) {
-                OptionalLong lag = info.replicas().stream()
+                OptionalLong lagSeconds = info.replicas().stream()
                         .filter(replica -> replica.online()
                                 && context.aliases()
                                         .canonical(replica.address())
                                         .equals(probe.address()))
                         .mapToLong(ReplicationInfo.AttachedReplica::lagSeconds)
                         .min();
-                if (lag.isEmpty() || probe.state().isReachablePrimary()) {
+                if (lagSeconds.isEmpty() || probe.state().isReachablePrimary()) {
                     return null;
                 }
-                maxLagSeconds = Math.max(maxLagSeconds, lag.getAsLong());
+                maxLagSeconds = Math.max(maxLagSeconds, lagSeconds.getAsLong());
             }
         }
         return Duration.ofSeconds(maxLagSeconds);
@@ -179,6 +176,7 @@ final class SingleShard implements Shards {
 
     /** The reachable primary, if this watcher serves a client of a standalone deployment; else null. */
     private @Nullable NodeProbe standaloneClientPrimary() {
+        // Only a client's schedule counts connections.
         return sentinels == null && context.schedule().countsConnections() && tracker.hasReachablePrimary()
                 ? nodes.get(tracker.acceptedAddress())
                 : null;
@@ -189,7 +187,8 @@ final class SingleShard implements Shards {
         NodeAddress seed = primary == null ? null : seedReconnector.seedToReturnTo(primary);
         if (primary != null && seed != null) {
             tracker.applyAddressChanges(Map.of(primary.address(), seed));
-            nodes.forget(primary::equals); // or it would take over whenever the seed's connection is cut
+            // Drop the old address, or it would become the primary's again whenever the seed's connection is lost.
+            nodes.forget(primary::equals);
         }
     }
 
@@ -201,6 +200,7 @@ final class SingleShard implements Shards {
             if (info != null) {
                 tracker.seekPrimary(info, nowNanos);
             }
+            // true: the address has moved, so the probe reconnects.
             nodes.onConnectionMismatch(address, true, nowNanos);
         }
     }
@@ -222,7 +222,7 @@ final class SingleShard implements Shards {
         return context.isSeed(probe.address());
     }
 
-    /** Whether a seed answers, but not as the primary that is missing. A new connection may find that primary. */
+    /** Whether the seed is reachable while the shard has no reachable primary. A new connection to the seed may then reach the primary. */
     private boolean shouldRedialSeed(NodeProbe probe) {
         boolean undecided = tracker.acceptedAddress() == null && probe.state().hasPrimaryRole();
         return isSeed(probe) && probe.isReachable() && !tracker.hasReachablePrimary() && !undecided;
@@ -302,6 +302,7 @@ final class SingleShard implements Shards {
         return one.compareTo(other) < 0 ? one : other;
     }
 
+    /** Updates which nodes are polled (those that the sentinels, the URI or the primary list), and which of them are promotable. */
     private void updateProbes(long nowNanos) {
         Set<NodeAddress> listed = new HashSet<>();
         boolean authoritative;
@@ -320,10 +321,10 @@ final class SingleShard implements Shards {
         String currentHistory = sentinels == null && authoritative && info != null
                 ? info.position().history()
                 : "";
+        // The primary is new, and may be one of the hidden replicas, which must then not be reported as down.
         if (!currentHistory.isEmpty() && !currentHistory.equals(primaryHistory)) {
             hiddenReplicaListedAtNanos.clear();
-            nodes.forget(
-                    NodeProbe::wasNeverReached); // one of these hidden nodes may be the primary itself, and is not down
+            nodes.forget(NodeProbe::wasNeverReached);
         }
         primaryHistory = currentHistory;
         if (info != null) {
@@ -384,7 +385,7 @@ final class SingleShard implements Shards {
             boolean primary = probe != null && probe.state().isReachablePrimary();
             ReplicationInfo info = probe != null && primary ? probe.info() : null;
             if (primary && bestSeed == null) {
-                bestSeed = canonical; // it may show no history
+                bestSeed = canonical; // fallback if no seed reports a replication ID
             }
             if (info != null && (best == null || byReplicasThenOffset.compare(info, best) > 0)) {
                 bestSeed = canonical;
@@ -405,9 +406,9 @@ final class SingleShard implements Shards {
             return (connectTimeoutElapsed || nodes.allAttempted())
                     && (tracker.hasStartupGraceElapsed(nowNanos) || !awaitsSlowSeed());
         }
-        boolean enough =
+        boolean enoughSentinels =
                 sentinels.namedPrimaries().size() >= context.deployment().minimumSentinels();
-        return enough && (connectTimeoutElapsed || (sentinels.allAttempted() && nodes.allAttempted()));
+        return enoughSentinels && (connectTimeoutElapsed || (sentinels.allAttempted() && nodes.allAttempted()));
     }
 
     /** A slow seed may be the real primary, unless another seed is a primary with replicas. */

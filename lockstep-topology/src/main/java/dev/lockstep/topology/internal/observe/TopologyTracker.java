@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
 public final class TopologyTracker {
 
     private static final Logger LOG = LoggerFactory.getLogger(TopologyWatcher.class);
-    /** Rate-limits the polling of suspects: redirected clients report thousands per second. */
+    /** Rate-limits the extra polls requested by {@link #suspect}: redirected clients may request thousands per second. */
     private static final long SUSPECT_POLL_INTERVAL_NANOS = Duration.ofMillis(2).toNanos();
 
     /** Receives the result of each cycle, on the watcher's thread. */
@@ -54,7 +54,7 @@ public final class TopologyTracker {
     /** How many new connections have reached an unexpected primary, and are not yet reflected in the published topology. */
     private final AtomicInteger unpublishedPrimaryMismatches = new AtomicInteger();
 
-    /** How many of those have been passed to {@link #shards}. */
+    /** How many of the unpublished mismatches have been passed to {@link #shards}, and so will be covered by the next topology. */
     private int processedPrimaryMismatches;
 
     private volatile ProbeContext context;
@@ -208,7 +208,10 @@ public final class TopologyTracker {
         shards = Shards.of(context);
     }
 
-    /** Has the suspects probed. Returns when to call again; a node that is suspected before then waits for that round. */
+    /**
+     * Requests a poll of each suspected node, subject to the rate limit. Returns when to call again; {@code Long.MAX_VALUE} if there are no
+     * suspects.
+     */
     private long pollSuspects(long nowNanos) {
         if (reasonBySuspect.isEmpty()) {
             return Long.MAX_VALUE;

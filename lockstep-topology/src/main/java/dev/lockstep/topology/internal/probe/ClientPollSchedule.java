@@ -53,6 +53,8 @@ public final class ClientPollSchedule implements PollSchedule {
     /** Runs the watcher's cycle (poll, decide, publish), unless replies are still being collected. Returns when the next is due. */
     @Override
     public long runCycle(LongUnaryOperator fullCycle, boolean hasEvents, long nowNanos) {
+        // The most recent aligned poll time plus the linger. Cycles are not deferred in the first second, during
+        // startup.
         long lingerEndNanos = nextPollNanos(nowNanos, DEFAULT_INTERVAL_NANOS) - DEFAULT_INTERVAL_NANOS + LINGER_NANOS;
         if (hasEvents && nowNanos - lingerEndNanos < 0 && nowNanos - startedAtNanos > DEFAULT_INTERVAL_NANOS) {
             return lingerEndNanos;
@@ -62,6 +64,7 @@ public final class ClientPollSchedule implements PollSchedule {
                 nextPollNanos(nowNanos, intervalUnlessIdleNanos(DEFAULT_INTERVAL_NANOS)));
     }
 
+    /** Ignores {@code poll}: this schedule sends polls only in full cycles. */
     @Override
     public long schedulePoll(long dueNanos, LongUnaryOperator poll) {
         return dueNanos;

@@ -62,6 +62,7 @@ public final class MonitorPollSchedule implements PollSchedule {
         return Math.min(fullCycleDueNanos, pollsDueNanos);
     }
 
+    /** Defers the poll to a short cycle. Returns {@code Long.MAX_VALUE}, since sending it needs no full cycle. */
     @Override
     public long schedulePoll(long dueNanos, LongUnaryOperator poll) {
         scheduledPolls.add(poll);

@@ -48,6 +48,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
 
     private static final Logger LOG = LoggerFactory.getLogger(NodeProbe.class);
 
+    /** After this many consecutive connections to the same process, the address is assumed not to be load-balanced. */
     public static final int CONNECTIONS_TO_CONFIRM_SINGLE_SERVER = 7;
 
     private static final long CLIENT_COUNT_INTERVAL_NANOS =
@@ -72,14 +73,14 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
     private boolean clusterNode;
     /** How many connections in a row have found the same process. */
     private int sameProcessConnections;
-    /** The role and replication state from the last reply; null until the node has replied. */
+    /** The node's last reply: {@code told()} is the reported role, or null if it reports none. Null until the node has replied. */
     private @Nullable Standing status;
     /** Null until this process has answered as a primary. */
     private @Nullable PrimaryCapabilities capabilities;
 
     private int connectionCount = PollBudget.UNKNOWN_CONNECTION_COUNT;
     private @Nullable Long clientsCountedAtNanos;
-    private boolean countedAsPrimary;
+    private boolean clientsCountedAsPrimary;
     private long statusPolledAtNanos;
     private long primarySinceNanos;
     private boolean promotable = true;
@@ -87,6 +88,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
     private @Nullable ClusterNodes slotMap;
     private long slotMapPolledAtNanos;
     private boolean slotMapRequested = true;
+    /** The hosts that {@code CLUSTER SLOTS} tells clients to use. */
     private PreferredHosts hosts = PreferredHosts.NONE;
 
     /** The nodes' addresses when {@link #hosts} was read; null if it must be read again. */
@@ -109,6 +111,8 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
     CompletableFuture<PollResult> sendPoll(
             StatefulRedisConnection<String, String> connection, long nowNanos, boolean failoverSuspected) {
         RedisAsyncCommands<String, String> commands = connection.async();
+        // A proxy that rejects the handshake gets only PING. An empty INFO server reply marks the connection as
+        // identified.
         if (!context.dialer().deployment().isGreeted()) {
             return AdminConnection.dispatchForText(commands, "PING")
                     .thenApply(pong -> new PollResult(
@@ -117,6 +121,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
         if (!identified && context.isCluster() && context.schedule().readsNodeTimeout()) {
             readNodeTimeout(commands);
         }
+        // Each optional command below is either sent or replaced by an already completed future.
         boolean pingOnly = identified && status != null && status.told() == null;
         CompletableFuture<@Nullable String> replication = pingOnly
                 ? AdminConnection.dispatchForText(commands, "PING").thenApply(pong -> null)
@@ -129,7 +134,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
         CompletableFuture<@Nullable String> clients = CompletableFuture.completedFuture(null);
         if (!pingOnly && isClientCountDue(nowNanos, failoverSuspected)) {
             clientsCountedAtNanos = nowNanos;
-            countedAsPrimary |= status != null && status.role() == Role.PRIMARY;
+            clientsCountedAsPrimary |= status != null && status.role() == Role.PRIMARY;
             clients = fetchInfoSection(commands, "clients");
         }
         CompletableFuture<String> persistence =
@@ -192,9 +197,9 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
         return context.isStrict() ? reply.thenApply(text -> text) : ErrorReplies.nullIfUnsupported(reply);
     }
 
-    /** In an outage clients lose and open connections, so their number says little then. */
+    /** The count is not refreshed in an outage, when reconnecting clients make it unreliable. */
     private boolean isClientCountDue(long nowNanos, boolean failoverSuspected) {
-        boolean firstAsPrimary = !countedAsPrimary && status != null && status.role() == Role.PRIMARY;
+        boolean firstAsPrimary = !clientsCountedAsPrimary && status != null && status.role() == Role.PRIMARY;
         return context.schedule().countsConnections()
                 && (clientsCountedAtNanos == null
                         || (!failoverSuspected
@@ -287,6 +292,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
         Standing reported = Standing.of(replication);
         String role = new InfoText(String.valueOf(replication)).field("role");
         boolean hasRunIdAndRole = runId != null && ("master".equals(role) || "slave".equals(role));
+        // In strict mode, a node without a run ID and role must report a replication ID; parse throws if it does not.
         ReplicationInfo info = context.isStrict() && !hasRunIdAndRole
                 ? ReplicationInfo.parse(String.valueOf(replication))
                 : reported.info();
@@ -301,7 +307,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
             connectionCount =
                     (int) new InfoText(clients).number("connected_clients", PollBudget.UNKNOWN_CONNECTION_COUNT);
             if (role == Role.PRIMARY) {
-                countedAsPrimary = true;
+                clientsCountedAsPrimary = true;
                 context.schedule().onPrimaryConnectionCount(connectionCount);
             }
         }
@@ -423,7 +429,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
         slotMapRequested = true;
     }
 
-    /** Whether the node takes no connection, or the last one was lost. That is worse than a late answer. */
+    /** Whether connecting has failed or the connection was lost, as opposed to a reply being merely late. */
     public boolean isDisconnected() {
         return wasAttempted() && connector.connection() == null;
     }

@@ -50,14 +50,14 @@ record PrimaryCapabilities(
                 ? tryClientCommand(commands, "ID")
                         .thenCombine(
                                 tryClientCommand(commands, "KILL", "ID", UNUSED_CLIENT_ID),
-                                (id, kill) -> id != null ? id : kill)
+                                (idError, killError) -> idError != null ? idError : killError)
                 : CompletableFuture.completedFuture(UnkeptReason.limitation("the endpoint shows no run_id"));
         if (!isResp3(connection)) {
             return noFencingReason.thenApply(fencingReason -> new PrimaryCapabilities(
                     fencingReason, UnkeptReason.limitation("the endpoint does not speak RESP3")));
         }
-        // Every real Redis with RESP3 has tracking. Testing it would add an ACL LOG entry for a user who needs no near
-        // cache.
+        // An endpoint with a replication ID and the CLIENT commands is a real Redis, which has tracking if it has
+        // RESP3. It is not tested, since that could add an ACL LOG entry for a user who needs no near cache.
         return noFencingReason.thenCompose(fencingReason -> hasHistory
                         && (fencingReason == null || fencingReason.denied())
                 ? CompletableFuture.completedFuture(new PrimaryCapabilities(fencingReason, null))

@@ -10,13 +10,17 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the probes and shards of one watcher share: its clients, its thread, its clock, and what it has learnt.
+ * The state that all probes of one topology watcher share. A probe polls one server; a seed is an address from the user's URI.
  *
- * @param client connects to data nodes
- * @param sentinelClient connects to sentinels
- * @param executor runs tasks on the watcher's thread, which alone touches the probes
- * @param nanoClock nanoseconds, monotonic
- * @param isStrict whether a node is unusable unless it shows its replication history, or else its role and its run ID
+ * @param dialer opens connections to data nodes
+ * @param client the Lettuce client for data nodes
+ * @param sentinelClient the Lettuce client for sentinels
+ * @param executor runs tasks on the watcher's thread, to which the probes are confined
+ * @param nanoClock a monotonic clock
+ * @param histories the ancestry of the replication IDs seen so far
+ * @param aliases maps each address of a node to its canonical address
+ * @param interner deduplicates the entries of slot maps
+ * @param isStrict whether a node is unusable unless it reports a replication ID, or else its role and run ID
  * @param firstSeedWrites whether the first seed is the writer endpoint, and the others are reader endpoints
  */
 public record ProbeContext(

@@ -42,7 +42,9 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
     private @Nullable CompletableFuture<A> pendingPoll;
 
     private long polledAtNanos;
+    /** Whether the pending poll has used half of the socket timeout, so that its timers are running. */
     private boolean slow;
+
     private long slowSinceNanos;
     private boolean pollRequested;
     private boolean attempted;
@@ -124,7 +126,10 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
                 .schedulePoll(nextPollNanos, laterNanos -> poll(laterNanos, intervalNanos, failoverSuspected));
     }
 
-    /** The stall-aware timers wake the event loop repeatedly, so they start only once a poll has used half of its timeout. */
+    /**
+     * Starts the timers of a slow poll, and returns when to call again. They wake the event loop repeatedly, so they start only once the
+     * poll has used half of its timeout.
+     */
     private long checkTimeout(CompletableFuture<A> thisPoll, C connection, long nowNanos) {
         long slowAtNanos = polledAtNanos + context.socketTimeoutNanos() / 2;
         if (nowNanos < slowAtNanos) {

@@ -146,9 +146,10 @@ final class ClusterSwitchover {
     }
 
     /**
-     * Has a replica take over.
+     * Checks the preconditions, sends {@code CLUSTER FAILOVER}, and waits until the other nodes follow the target. If some cannot, tries to
+     * switch back.
      *
-     * @param members the old primary and the replicas that are to follow the new one
+     * @param members the old primary and its connected replicas
      * @param isReversal whether this switchover undoes another one
      */
     private Switchover handOver(
@@ -177,7 +178,7 @@ final class ClusterSwitchover {
         sendFailover(oldPrimary, target);
         context.reportProgress("Replica " + target + " was told to take over from " + oldPrimary + " ...");
         ReplicationInfoPoller poll = new ReplicationInfoPoller(context, List.of(target, oldPrimary));
-        boolean done = poll.await(
+        boolean rolesSwapped = poll.await(
                 PROMOTION_TIMEOUT,
                 infoByNode -> hasRole(Role.PRIMARY, infoByNode.get(target))
                         && hasRole(Role.REPLICA, infoByNode.get(oldPrimary)));
@@ -187,7 +188,7 @@ final class ClusterSwitchover {
             throw promotionFailure(oldPrimary, target, poll.infoByNode());
         }
         List<String> remarks = new ArrayList<>();
-        if (!done) {
+        if (!rolesSwapped) {
             remarks.add(oldPrimary + " has not yet said that it is a replica");
         }
         context.reportProgress(
@@ -213,6 +214,7 @@ final class ClusterSwitchover {
             remarks.add("After " + CONVERGENCE_TIMEOUT.toSeconds() + " s some servers have not noticed yet: "
                     + String.join("; ", pending));
         }
+        // parentCut() is the last offset that the new primary shares with the old one.
         Position forkPosition = new Position(primaryInfo.position().history(), promoted.parentCut());
         return new Switchover(
                 shard,

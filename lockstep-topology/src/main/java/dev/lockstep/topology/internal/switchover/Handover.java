@@ -174,6 +174,8 @@ final class Handover {
         if (error instanceof RedisCommandExecutionException) {
             throw failure(String.valueOf(error.getMessage()));
         }
+        // No replica was promoted: the connection failed, the sentinel agreed without effect, or it did not reply.
+        // Cancel the failover, since it could still run later.
         String reason = error != null
                 ? String.valueOf(error.getMessage())
                 : failoverReply.isDone()
@@ -277,6 +279,7 @@ final class Handover {
 
     private Switchover finish(NodeAddress to, ReplicationInfo info, Position finalPosition, Duration writeGap) {
         rewriteConfig();
+        // parentCut() is the last offset that the new primary shares with the old one.
         Position forkPosition = new Position(finalPosition.history(), info.parentCut());
         if (forkPosition.offset() < finalPosition.offset()) {
             throw new SwitchoverException(

@@ -31,6 +31,7 @@ final class PriorityPlan {
             changes.put(target, lowestOther - 1);
             return changes;
         }
+        // Another replica has priority 1, the best possible. The target gets 1, and those replicas get 2.
         if (targetPriority > 1) {
             changes.put(target, 1);
         }

@@ -3,10 +3,10 @@ package dev.lockstep.topology.internal.switchover;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The login of a node at its primary: its {@code masteruser} and {@code masterauth}.
+ * The credentials with which a replica authenticates at its primary.
  *
- * @param user null: none is named
- * @param password null: it does not log in at all, whatever the user
+ * @param user its {@code masteruser}; null if unset
+ * @param password its {@code masterauth}; null if unset, in which case the replica sends no AUTH at all
  */
 record ReplicationLogin(@Nullable String user, @Nullable String password) {
 

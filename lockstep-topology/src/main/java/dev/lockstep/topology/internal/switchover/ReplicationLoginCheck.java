@@ -70,7 +70,11 @@ public final class ReplicationLoginCheck implements ReplicationLoginDecision.Log
         return noLoginRequired ? null : unreadableLoginReason;
     }
 
-    /** Tries the logins that this user may see; see {@link ReplicationLoginDecision#of}. */
+    /**
+     * Tests each readable login at each successor, and returns the failures with their fixes.
+     *
+     * @param demoted whether a switchover has already made {@code primary} a replica; affects only the messages
+     */
     public ReplicationLoginDecision decide(
             NodeAddress primary, Collection<NodeAddress> successors, Collection<NodeAddress> members, boolean demoted) {
         Map<NodeAddress, ReplicationLogin> knownLogins = new TreeMap<>();
@@ -139,8 +143,10 @@ public final class ReplicationLoginCheck implements ReplicationLoginDecision.Log
         try {
             // The connection has this process's login. RESET drops it, as on a replica's new connection.
             String error = connection.executeForError("RESET");
+            // If RESET failed, a login without a password cannot be tested. If PING fails too, the server's errors say
+            // nothing about the login. Both cases count as unknown.
             if (error != null && (login.password() == null || connection.executeForError("PING") != null)) {
-                return null; // an error that this process gets itself says nothing about the login
+                return null;
             }
             if (login.password() != null) {
                 error = login.user() == null

@@ -104,6 +104,7 @@ public record ReplicationLoginDecision(List<String> objections, List<NodeAddress
                 nodesWithBadLogin.add(node);
             }
         });
+        // Find a login that the primary accepts: a successor's, or else the primary's requirepass.
         NodeAddress nodeWithValidLogin = successors.stream()
                 .filter(node -> logins.containsKey(node) && !nodesWithBadLogin.contains(node))
                 .findFirst()
@@ -131,6 +132,7 @@ public record ReplicationLoginDecision(List<String> objections, List<NodeAddress
                 String user = RedisCli.quoted(validLogin.user() == null ? "" : validLogin.user());
                 fixes.add(new Fix(node, Kind.SETTING, cli.at(node, "CONFIG SET masteruser " + user)));
             }
+            // Clear the password if the valid login has none; otherwise copy it from where that login was found.
             String passwordCommand = validLogin.password() == null
                     ? cli.at(node, "CONFIG SET masterauth ''")
                     : nodeWithValidLogin == null

@@ -22,6 +22,7 @@ final class RewriteRisk {
             return Optional.empty();
         }
         String warningPrefix = "it does not start again if its start command or an included file names ";
+        // Equipment parses a server's ACL users and modules. Only the modules are needed here.
         if (new Equipment(List.of(), info).loadsModules()) {
             return Optional.of(warningPrefix + "a module or a user");
         }

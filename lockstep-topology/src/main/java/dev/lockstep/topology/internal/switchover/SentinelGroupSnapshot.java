@@ -75,7 +75,7 @@ record SentinelGroupSnapshot(
                 .toList();
     }
 
-    /** The primary and the replicas that have a link to theirs. */
+    /** The primary, and the replicas whose replication link is up. */
     Set<NodeAddress> connectedNodes() {
         Set<NodeAddress> nodes = new TreeSet<>();
         infoByNode.forEach((node, info) -> {

@@ -51,7 +51,7 @@ final class SentinelSwitchover {
     private static final Duration QUERY_RETRY_TIMEOUT = Duration.ofMillis(300);
     /** Sentinels ping every second, and so notice that a server is back. */
     private static final Duration STABLE_SNAPSHOT_TIMEOUT = Duration.ofSeconds(3);
-    /** Sentinels ask replicas every 10 s. */
+    /** Sentinels refresh a replica's INFO, and so its priority, every 10 s. */
     private static final Duration PRIORITY_PROPAGATION_TIMEOUT = Duration.ofSeconds(15);
     /** The leader sees the promotion within a second, the others hear of it within two more; a busy machine takes longer. */
     private static final Duration CONVERGENCE_TIMEOUT = Duration.ofSeconds(15);
@@ -65,7 +65,7 @@ final class SentinelSwitchover {
 
     private final SwitchoverContext context;
     private final String masterName;
-    /** Null except in a reversal. Then it is the former primary, through which other nodes replicate from the current one. */
+    /** In a reversal, the former primary that is to be restored; otherwise null. Some nodes then replicate through it, in a chain. */
     private final @Nullable NodeAddress reversalTarget;
 
     private final UndoLog undo;
@@ -160,6 +160,7 @@ final class SentinelSwitchover {
         nodes.forEach(node ->
                 queryOrRecordFailure(node, failures, () -> infoByNode.put(node, context.fetchReplicationInfo(node))));
         normalizePrimaryAddress(primary.address(), infoByNode);
+        // Treat nodes that replicate through the former primary as direct replicas of the current primary.
         if (reversalTarget != null) {
             UnaryOperator<NodeAddress> skipIntermediate =
                     address -> address.equals(reversalTarget) ? primary.address() : address;
@@ -169,6 +170,7 @@ final class SentinelSwitchover {
         }
         Map<NodeAddress, String> reasons = new HashMap<>();
         failures.forEach((server, failure) -> reasons.put(server, String.valueOf(failure.getMessage())));
+        // Keep only the unreachable servers; an error reply shows that a server is reachable.
         failures.values().removeIf(RedisCommandExecutionException.class::isInstance);
         RedisCli cli = RedisCli.of(context.watcher().deployment());
         return new SentinelGroupSnapshot(
@@ -176,8 +178,8 @@ final class SentinelSwitchover {
     }
 
     /**
-     * Replicas may follow their primary by a host name while the sentinels report its IP address. If the primary does not list such a
-     * replica, the run id at that host name decides.
+     * Replaces aliases of the primary in the replicas' INFO: a replica may use a host name while the sentinels report an IP address. An
+     * address is an alias if the server there has the primary's run ID.
      */
     private void normalizePrimaryAddress(NodeAddress primary, Map<NodeAddress, ReplicationInfo> infoByNode) {
         ReplicationInfo primaryInfo = infoByNode.get(primary);
@@ -195,7 +197,7 @@ final class SentinelSwitchover {
                 info, address -> aliases.contains(address) ? primary : address));
     }
 
-    /** Tries again for a moment: sentinels cut the connections of those that they have just reconfigured. */
+    /** Retries briefly, because sentinels kill the client connections of a node that they have just reconfigured. */
     private void queryOrRecordFailure(NodeAddress server, Map<NodeAddress, RedisException> failures, Runnable query) {
         RedisException failure = context.retry(QUERY_RETRY_TIMEOUT, query);
         if (failure != null) {
@@ -226,8 +228,8 @@ final class SentinelSwitchover {
     }
 
     /**
-     * The present primary uses its login only as a replica, when its successor already takes writes. That is too late to find a wrong
-     * login. So the switchover demands the permission to read the logins, where it can be granted.
+     * Checks each node's masteruser and masterauth at the next primary. A wrong login of the current primary would otherwise show only
+     * after the switch. So the switchover is refused if only a missing ACL permission prevents this check.
      */
     private void checkLogins(SentinelGroupSnapshot group, SwitchoverDecision decision) {
         ReplicationLoginCheck loginCheck = new ReplicationLoginCheck(context.connections());
@@ -249,8 +251,8 @@ final class SentinelSwitchover {
     }
 
     /**
-     * Neither problem stops a switchover, which may be the way to escape a full disk. FLUSHCONFIG is harmless: a failover rewrites the file
-     * anyway.
+     * Reports a sentinel that denies vote requests or cannot write its configuration file. Neither stops a switchover, which may be the way
+     * to escape a full disk. FLUSHCONFIG is harmless: a failover rewrites the file anyway.
      */
     private void reportSentinelProblems(AdminConnection sentinel) {
         String user =
@@ -266,7 +268,7 @@ final class SentinelSwitchover {
         }
     }
 
-    /** The sentinels send CONFIG REWRITE to each replica in any failover, so no switchover can spare them. */
+    /** Warns of replicas that may not restart after CONFIG REWRITE, which the sentinels send them in every failover. */
     private void warnOfRewriteRisks(SentinelGroupSnapshot group) {
         for (NodeAddress replica : group.connectedNodes()) {
             try {

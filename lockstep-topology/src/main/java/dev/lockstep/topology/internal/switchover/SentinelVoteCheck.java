@@ -28,6 +28,7 @@ public final class SentinelVoteCheck {
         String configured = sentinel.executeForMap("SENTINEL", "CONFIG", "GET", "sentinel-user")
                 .getOrDefault("sentinel-user", "");
         String user = configured.isEmpty() ? "default" : configured;
+        // For another user than ours, use ACL DRYRUN. For our own user, send the request.
         if (!user.equals(Objects.requireNonNullElse(deployment.sentinelUsername(), "default"))) {
             String reply = sentinel.execute(("ACL DRYRUN " + user + " " + voteRequest).split(" ", -1));
             return reply.equals("OK") ? null : user;

@@ -159,9 +159,9 @@ record SwitchoverDecision(
     }
 
     /**
-     * A sentinel that cannot reach the new primary, or cannot log in there, would take it for dead.
+     * Refuses the switchover if a sentinel flags a reachable successor as down: it would consider the new primary dead.
      *
-     * @param messagePrefix what else speaks against it, as the beginning of a sentence
+     * @param messagePrefix other reasons for refusing, with which the message starts; may be empty
      */
     private static void checkSentinelsReach(
             SentinelGroupSnapshot group, List<NodeAddress> successors, String messagePrefix) {

@@ -68,6 +68,7 @@ record SwitchoverReversal(
                 ", ", unableToFollow.stream().map(NodeAddress::toString).toList());
     }
 
+    /** Tests the logins of the disconnected nodes at this primary. If the test itself fails, the result has no objections. */
     private ReplicationLoginDecision checkLoginsAt(NodeAddress primary) {
         try {
             return new ReplicationLoginCheck(context.connections())
@@ -77,7 +78,7 @@ record SwitchoverReversal(
         }
     }
 
-    /** Why it would be of no use to go back, or would lose something; null if neither is known. */
+    /** Why switching back would lose writes or would not help; null if no obstacle is known. */
     private @Nullable String findObstacle() {
         if (unableToFollow.contains(oldPrimary)) {
             return oldPrimary + " lacks what " + newPrimary + " has taken since";

@@ -32,6 +32,7 @@ final class Der {
     byte[] next() {
         int length = bytes[position + 1] & 0xFF;
         int start = position + 2;
+        // Long form: the low seven bits give the number of length bytes that follow.
         if (length > 0x7F) {
             int lengthBytes = length & 0x7F;
             length = 0;

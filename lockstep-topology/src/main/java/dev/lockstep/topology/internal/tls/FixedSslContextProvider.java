@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Passes the application's {@link SSLContext} to Netty, which takes one only from a security provider. */
 final class FixedSslContextProvider extends Provider {
-    /* Lettuce has Netty make a context for each connection, and Netty has the JDK make it by the provider that it is given. This
-     * provider makes none: it always hands out the given context, and ignores the parameters for setting it up. */
+    /* For each connection, Netty requests a new SSLContext from the configured provider and initializes it. This provider always delegates
+     * to the given context, and ignores the initialization. */
 
     private static final long serialVersionUID = 1;
 

@@ -172,7 +172,10 @@ final class TlsFiles {
         return factory;
     }
 
-    /** Tests whether the key matches the certificate. After a mismatch a server only says that the handshake failed. */
+    /**
+     * Tests whether the key matches the certificate, since a mismatch would otherwise show only as a failed handshake. Keys other than RSA
+     * and EC are assumed to match.
+     */
     private static boolean isKeyPair(PrivateKey key, PublicKey certified) throws GeneralSecurityException {
         String algorithm = switch (key.getAlgorithm()) {
             case "RSA" -> "SHA256withRSA";

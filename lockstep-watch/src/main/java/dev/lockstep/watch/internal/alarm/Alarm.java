@@ -122,7 +122,7 @@ public record Alarm(int schemaVersion, Instant at, String status, String name, S
         return status.equals(wanted);
     }
 
-    /** The same for the alarms of one finding, and another one for each event. */
+    /** A key that the firing and resolved alarms of one finding share. Each event has its own key. */
     List<String> dedupKey() {
         return List.of(
                 name,

@@ -68,7 +68,7 @@ public final class AlarmDispatcher implements AutoCloseable {
     private boolean unsaved;
     private boolean started;
 
-    /** @param names of all that is watched */
+    /** @param names the names of all monitored deployments, copies and backups */
     public AlarmDispatcher(
             List<AlarmReceiver> receivers, Collection<String> names, Severity minSeverity, Path folder, Clock clock) {
         this.clock = clock;
@@ -91,7 +91,10 @@ public final class AlarmDispatcher implements AutoCloseable {
         outboxes.forEach(outbox -> outbox.retainNames(names, startedAtMillis));
     }
 
-    /** Two receivers of one form at one host get a number. The name is also their key in the file, so a new token loses no alarm. */
+    /**
+     * Numbers receivers that have the same format and host. The name is also the key of the saved queue; it contains no token, so changing
+     * a token loses no alarm.
+     */
     private static Map<String, AlarmReceiver> byUniqueName(List<AlarmReceiver> receivers) {
         Map<String, AlarmReceiver> byName = new LinkedHashMap<>();
         Map<String, Integer> counts = new HashMap<>();
@@ -140,11 +143,13 @@ public final class AlarmDispatcher implements AutoCloseable {
         Object tokenBefore = grouper.changeToken();
         FailoverAlarmGrouper.Result grouped = grouper.update(alarming, silenced, nowMillis);
         boolean changed = !tokenBefore.equals(grouper.changeToken());
+        // JSON receivers get every finding at once; the others get the grouper's result.
         for (Outbox outbox : outboxes) {
             if (outbox.receiver.format() == AlarmFormat.JSON) {
                 changed |= outbox.updateFindings(name, alarming, silenced, nowMillis);
             } else {
                 grouped.events().forEach(outbox::add);
+                // Report findings that ended while delayed as firing first; the next call then resolves them.
                 if (!grouped.endedUnexplained().isEmpty()) {
                     outbox.updateFindings(
                             name, concat(grouped.active(), grouped.endedUnexplained()), grouped.accepted(), nowMillis);
@@ -164,6 +169,10 @@ public final class AlarmDispatcher implements AutoCloseable {
                 && grouperOf(name).isEmpty();
     }
 
+    /**
+     * Returns the findings that were active before a restart and are missing from the saved history. Each stays until it is found again, or
+     * the confirmation window ends.
+     */
     private List<Issue> updateUnconfirmed(String name, List<Issue> before, List<Issue> found, long nowMillis) {
         List<Issue> issues = unconfirmedByName.get(name);
         if (issues == null) {
@@ -185,7 +194,7 @@ public final class AlarmDispatcher implements AutoCloseable {
     /** Called once per event, when its measurements are final. The next call of {@link #updateFindings} forwards it. */
     public synchronized void onEvent(String name, Event event, String shardLabel, long nowMillis) {
         Alarm alarm = EventAlarm.of(name, event, shardLabel, nowMillis);
-        // A failover stands for the error of a missing primary, however short that was.
+        // A failover always raises an alarm, since it implies that the primary was missing, which is an error.
         if (alarm == null || !(event.kind().equals(Event.FAILOVER) || raisesAlarms(alarm.finding()))) {
             return;
         }
@@ -198,7 +207,7 @@ public final class AlarmDispatcher implements AutoCloseable {
         markChanged();
     }
 
-    /** Commands, and URLs that get the JSON of an alarm. For them nothing is held back. */
+    /** The outboxes of commands and plain JSON webhooks, whose alarms are never delayed or grouped. */
     private Stream<Outbox> jsonOutboxes() {
         return outboxes.stream().filter(outbox -> outbox.receiver.format() == AlarmFormat.JSON);
     }
@@ -347,13 +356,13 @@ public final class AlarmDispatcher implements AutoCloseable {
             return e;
         } catch (IOException e) {
             return DeliveryException.refused(String.valueOf(e.getMessage()));
-        } catch (RuntimeException e) { // its message may have the address
+        } catch (RuntimeException e) { // its message may contain the secret URL
             return DeliveryException.refused(
                     "the call ended with " + e.getClass().getSimpleName());
         }
     }
 
-    /** Gives receivers that work a few seconds. What still waits then is sent after the next start. */
+    /** Gives working receivers a few seconds to drain their queues. The remaining alarms are sent after the next start. */
     @Override
     public void close() {
         try {
@@ -363,7 +372,7 @@ public final class AlarmDispatcher implements AutoCloseable {
         }
         threads.shutdownNow();
         Threads.awaitTermination(threads, 1);
-        boolean interrupted = Thread.interrupted(); // it would close the file
+        boolean interrupted = Thread.interrupted(); // an interrupt would close the file channel
         file.close(this::content);
         if (interrupted) {
             Thread.currentThread().interrupt();

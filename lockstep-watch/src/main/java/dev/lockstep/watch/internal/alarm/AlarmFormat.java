@@ -42,7 +42,7 @@ enum AlarmFormat {
     private static final int MAX_SUMMARY_BYTES = 1_024;
     private static final int MAX_DETAIL_LENGTH = 10_000;
 
-    /** One call. */
+    /** One HTTP POST, with the object to send as JSON. */
     record Request(URI uri, Object body) {}
 
     /** The time between two messages. DingTalk and WeCom take 20 a minute, and PagerDuty takes 120. */
@@ -122,11 +122,13 @@ enum AlarmFormat {
         return URI.create(uri + (uri.getRawQuery() == null ? "?" : "&") + "timestamp=" + nowMillis + "&sign=" + sign);
     }
 
-    private static Map<String, Object> forFeishu(String text, @Nullable String secret, long seconds) {
+    private static Map<String, Object> forFeishu(String text, @Nullable String secret, long epochSeconds) {
         Map<String, Object> body = new LinkedHashMap<>(Map.of("msg_type", "text", "content", Map.of("text", text)));
         if (secret != null) {
-            body.put("timestamp", String.valueOf(seconds));
-            body.put("sign", hmac(seconds + "\n" + secret, "")); // Feishu signs an empty text, with the time in the key
+            body.put("timestamp", String.valueOf(epochSeconds));
+            body.put(
+                    "sign",
+                    hmac(epochSeconds + "\n" + secret, "")); // Feishu signs an empty text, with the time in the key
         }
         return body;
     }
@@ -169,7 +171,7 @@ enum AlarmFormat {
                 "severity", severity(finding).replace("error", "critical")));
         Instant end = alarm.hasStatus(Alarm.RESOLVED) ? alarm.at() : sentAt.plus(ALERT_TTL);
         if (alarm.hasStatus(Alarm.EVENT)) {
-            labels.put("at", finding.since().toString()); // or a second failover would pass for the first
+            labels.put("at", finding.since().toString()); // keeps two failovers from being deduplicated
             end = sentAt.plus(finding.code().equals(Alarm.TEST) ? TEST_TTL : EVENT_TTL);
         }
         Instant start = finding.since().isAfter(end) ? end : finding.since(); // the clock may have been set back
@@ -192,7 +194,10 @@ enum AlarmFormat {
         };
     }
 
-    /** A fix that is too long is left out, since half a command could do harm. */
+    /**
+     * The alarm's summary, impact ({@code matters}) and fix ({@code cure}). An overlong fix is omitted, since a truncated command could do
+     * harm.
+     */
     private static Map<String, String> details(Alarm alarm) {
         String fix = alarm.finding().cure();
         return Map.of(

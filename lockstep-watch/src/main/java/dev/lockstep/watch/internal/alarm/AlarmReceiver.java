@@ -19,10 +19,10 @@ public interface AlarmReceiver {
     AlarmFormat format();
 
     /**
-     * Hands over one message.
+     * Delivers one message.
      *
-     * @param alarms as many as {@link AlarmFormat#batchSize} allows
-     * @throws IOException says why the receiver did not take it, without a secret
+     * @param alarms at most as many as {@link AlarmFormat#batchSize} allows
+     * @throws IOException if the receiver did not accept it; the exception's message contains no secret
      */
     void deliver(List<Alarm> alarms, long nowMillis) throws IOException, InterruptedException;
 

@@ -25,6 +25,7 @@ final class EventAlarm {
         if (isOutage ? !longOutage : !PRIMARY_CHANGE_KINDS.contains(event.kind())) {
             return null;
         }
+        // The arguments are: code, severity, location, shard, server, description, impact, fix and time.
         Issue issue = new Issue(
                 event.kind(),
                 longOutage || event.lostBytes() != null ? "error" : "warn",
@@ -61,7 +62,7 @@ final class EventAlarm {
                 : String.format(Locale.ROOT, "The outage lasted %.1f s", millis / 1e3);
     }
 
-    /** It never says that nothing is lost: watch does not see what the former primary took after its last answer. */
+    /** Never claims that nothing was lost, because writes that the former primary accepted after its last poll are unknown. */
     private static String describeLoss(Event event) {
         String kept = event.keptUntil() == null
                 ? null

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class FailoverAlarmGrouper {
 
-    /** For how long an error waits for a failover. */
+    /** How long a finding of severity error is held, waiting for a failover event that explains it. */
     static final long ERROR_HOLD_MILLIS = 10_000;
 
     /** A failover's event comes up to 10 s after the promotion, because it measures the time to the first write. */
@@ -92,19 +92,19 @@ final class FailoverAlarmGrouper {
     record Result(List<Alarm> events, List<Issue> active, List<Issue> endedUnexplained, List<Issue> accepted) {}
 
     private List<HeldFinding> held;
-    private final List<RecentEvent> changes;
+    private final List<RecentEvent> recentEvents;
 
     FailoverAlarmGrouper(Saved saved) {
         held = saved.held;
-        changes = new ArrayList<>(saved.changes);
+        recentEvents = new ArrayList<>(saved.changes);
     }
 
     boolean isEmpty() {
-        return held.isEmpty() && changes.isEmpty();
+        return held.isEmpty() && recentEvents.isEmpty();
     }
 
     Saved saved() {
-        return new Saved(held, changes);
+        return new Saved(held, recentEvents);
     }
 
     /** A value that changes when there is something to save. It ignores the numbers in a finding's text. */
@@ -113,7 +113,7 @@ final class FailoverAlarmGrouper {
                 held.stream()
                         .map(finding -> List.of(finding.issue.identity(), finding.told, finding.ended == null))
                         .toList(),
-                List.copyOf(changes));
+                List.copyOf(recentEvents));
     }
 
     /** Whether a finding has shown the outage that this event ends. */
@@ -124,18 +124,26 @@ final class FailoverAlarmGrouper {
     void add(Event event, Alarm alarm, long nowMillis) {
         boolean alreadyReported =
                 event.kind().equals(Event.OUTAGE) && outagesOf(event).anyMatch(HeldFinding::told);
-        changes.add(new RecentEvent(event, nowMillis, alreadyReported ? null : alarm));
+        recentEvents.add(new RecentEvent(event, nowMillis, alreadyReported ? null : alarm));
     }
 
+    /**
+     * Applies the current findings, and returns what to report now.
+     *
+     * @param foundAccepted the current findings that the user has silenced
+     */
     Result update(List<Issue> found, List<Issue> foundAccepted, long nowMillis) {
         List<Issue> issues = withOneClusterDown(found);
         List<Issue> accepted = withOneClusterDown(foundAccepted);
-        changes.removeIf(change -> change.untold == null && ageMillis(change.at, nowMillis) >= RECOVERY_MILLIS);
+        recentEvents.removeIf(recent -> recent.untold == null && ageMillis(recent.at, nowMillis) >= RECOVERY_MILLIS);
         updateHeld(issues, accepted, nowMillis);
         List<Issue> active = new ArrayList<>(
                 issues.stream().filter(issue -> !isFailoverSymptom(issue)).toList());
         List<Issue> endedUnexplained = new ArrayList<>();
         List<HeldFinding> next = new ArrayList<>();
+        // An active finding is released (told) when its hold expires. An ended finding is dropped if an event explains
+        // it. Otherwise it is kept while an event may still arrive, and then reported if it never was. Among released
+        // findings, only outages wait like this.
         for (HeldFinding finding : held) {
             if (finding.ended == null) {
                 next.add(
@@ -182,6 +190,7 @@ final class FailoverAlarmGrouper {
                 .toList();
     }
 
+    /** Adds new failover symptoms to {@link #held}, and marks those that have disappeared as ended. */
     private void updateHeld(List<Issue> issues, List<Issue> accepted, long nowMillis) {
         List<HeldFinding> next = new ArrayList<>();
         for (Issue issue : issues) {
@@ -190,11 +199,12 @@ final class FailoverAlarmGrouper {
                         .filter(finding -> Alarm.isSameSubject(finding.issue, issue))
                         .findFirst()
                         .orElse(null);
+                // Refused writes are no failover symptom unless there is an outage or a recent event.
                 boolean reportAtOnce = issue.code().equals(WRITES_REFUSED)
                         && !isInOutage(issue)
-                        && changes.stream()
-                                .noneMatch(change -> concerns(change.event, issue)
-                                        && ageMillis(change.at, nowMillis) < ERROR_HOLD_MILLIS);
+                        && recentEvents.stream()
+                                .noneMatch(recent -> concerns(recent.event, issue)
+                                        && ageMillis(recent.at, nowMillis) < ERROR_HOLD_MILLIS);
                 next.add(
                         before == null
                                 ? new HeldFinding(issue, nowMillis, null, reportAtOnce)
@@ -214,47 +224,55 @@ final class FailoverAlarmGrouper {
         held = next;
     }
 
+    /**
+     * Whether to keep delaying the finding. An error is held briefly, and a little longer right after an event that explains it. A warning
+     * is held longer during an outage, and for the recovery time after a change of primary that explains it.
+     */
     private boolean shouldHold(HeldFinding finding, long nowMillis) {
         long ageMillis = ageMillis(finding.since, nowMillis);
         if (isError(finding.issue)) {
             return ageMillis < ERROR_HOLD_MILLIS
                     || (ageMillis < ERROR_HOLD_MILLIS + RECHECK_DELAY_MILLIS
-                            && changes.stream()
-                                    .anyMatch(change -> explains(change, finding)
-                                            && ageMillis(change.at, nowMillis) < RECHECK_DELAY_MILLIS));
+                            && recentEvents.stream()
+                                    .anyMatch(recent -> explains(recent, finding)
+                                            && ageMillis(recent.at, nowMillis) < RECHECK_DELAY_MILLIS));
         }
         return ageMillis < EVENT_DELAY_MILLIS
                 || (ageMillis < OUTAGE_HOLD_MILLIS && isInOutage(finding.issue))
                 || (ageMillis < OUTAGE_HOLD_MILLIS + RECOVERY_MILLIS
-                        && changes.stream()
-                                .anyMatch(change -> change.event.former() != null && explains(change, finding)));
+                        && recentEvents.stream()
+                                .anyMatch(recent -> recent.event.former() != null && explains(recent, finding)));
     }
 
     private List<Alarm> takeDueEventAlarms(long nowMillis) {
         List<Alarm> due = new ArrayList<>();
-        for (int i = 0; i < changes.size(); i++) {
-            RecentEvent change = changes.get(i);
-            if (change.untold != null
-                    && (ageMillis(change.at, nowMillis) >= RECHECK_DELAY_MILLIS
-                            || outagesOf(change.event).noneMatch(HeldFinding::told))) {
-                due.add(change.untold);
-                changes.set(i, new RecentEvent(change.event, change.at, null));
+        for (int i = 0; i < recentEvents.size(); i++) {
+            RecentEvent recent = recentEvents.get(i);
+            if (recent.untold != null
+                    && (ageMillis(recent.at, nowMillis) >= RECHECK_DELAY_MILLIS
+                            || outagesOf(recent.event).noneMatch(HeldFinding::told))) {
+                due.add(recent.untold);
+                recentEvents.set(i, new RecentEvent(recent.event, recent.at, null));
             }
         }
         return due;
     }
 
     private boolean isExplained(HeldFinding finding) {
-        return changes.stream().anyMatch(change -> explains(change, finding));
+        return recentEvents.stream().anyMatch(recent -> explains(recent, finding));
     }
 
-    private static boolean explains(RecentEvent change, HeldFinding finding) {
+    /**
+     * Whether the finding concerns the event's shard, and began before or soon after the event. A down replica is explained only by a
+     * change of primary, and only if it is the former primary or was down briefly.
+     */
+    private static boolean explains(RecentEvent recent, HeldFinding finding) {
         Issue issue = finding.issue;
-        String former = change.event.former();
+        String former = recent.event.former();
         // A sentinel cuts the connections of each replica that it points to the new primary.
         boolean wasBrief = finding.ended != null && finding.ended - finding.since < RECHECK_DELAY_MILLIS;
-        return concerns(change.event, issue)
-                && finding.since - change.at
+        return concerns(recent.event, issue)
+                && finding.since - recent.at
                         < (isError(issue) || former == null ? RECHECK_DELAY_MILLIS : RECOVERY_MILLIS)
                 && (!issue.code().equals(REPLICA_DOWN)
                         || (former != null && (wasBrief || former.equals(issue.server()))));

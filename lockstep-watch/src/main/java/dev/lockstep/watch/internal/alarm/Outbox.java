@@ -33,7 +33,7 @@ public final class Outbox {
     static final long MAX_AGE_MILLIS = 24 * 3_600_000L;
     static final long REPEAT_INTERVAL_MILLIS = 30_000;
 
-    /** After so many refusals the next alarm is tried too. If that is taken, the fault lies with the first one. */
+    /** After this many rejections of an alarm, the next alarm is tried. If the receiver accepts that, the rejected alarm is parked. */
     private static final int FAILURE_THRESHOLD = 5;
 
     private static final long MAX_BACKOFF_MILLIS = 30_000;
@@ -72,7 +72,7 @@ public final class Outbox {
         private @Nullable String problem;
         private boolean countedAsFailed;
 
-        /** The receiver refuses this one, and takes others. */
+        /** Whether the receiver rejects this alarm although it accepts others. */
         private boolean parked;
 
         private QueuedAlarm(Alarm alarm) {
@@ -100,7 +100,9 @@ public final class Outbox {
     private final List<QueuedAlarm> queue = new ArrayList<>();
 
     private @Nullable Message inFlight;
+    /** The repeatedly rejected entry that the next message should skip; null if there is none. */
     private @Nullable QueuedAlarm toBypass;
+
     private @Nullable String problem;
     private int consecutiveFailures;
     private long lastCallMillis;
@@ -108,7 +110,7 @@ public final class Outbox {
     private long lastRepeatMillis;
     private long failedCount;
 
-    /** @param deliveryLog gets each delivery that is over */
+    /** @param deliveryLog receives each delivery that has succeeded or was given up */
     Outbox(String name, AlarmReceiver receiver, Saved saved, Consumer<Delivery> deliveryLog) {
         this.name = name;
         this.receiver = receiver;
@@ -181,7 +183,10 @@ public final class Outbox {
         }
     }
 
-    /** The entries that may be dropped: all but the latest alarm of each finding, which the receiver needs to be up to date. */
+    /**
+     * The entries that may be dropped: events, alarms superseded by a later one for the same finding, and resolutions that are parked or
+     * whose firing alarm was never delivered.
+     */
     private Stream<QueuedAlarm> droppable() {
         Map<List<String>, QueuedAlarm> last = new HashMap<>();
         queue.forEach(each -> last.put(each.alarm.dedupKey(), each));
@@ -226,6 +231,7 @@ public final class Outbox {
         droppable()
                 .filter(each -> each.parked && countQueuedWithKeyOf(each.alarm) > 1)
                 .forEach(each -> giveUp(each, "a newer one replaces it"));
+        // Drop resolutions whose firing alarm was neither delivered nor is queued before them.
         Set<List<String>> known = new HashSet<>(firingByKey.keySet());
         List<QueuedAlarm> orphanResolutions = new ArrayList<>();
         for (QueuedAlarm each : queue) {
@@ -255,7 +261,8 @@ public final class Outbox {
 
     private @Nullable Message nextInOrder(long nowMillis) {
         List<QueuedAlarm> ready = queue.stream().filter(each -> !each.parked).toList();
-        // After a failure, a repeat and a waiting alarm take turns, so that neither keeps the other from its receiver.
+        // Repeat the firing alarms to Alertmanager when due. Repeats and queued alarms alternate, so that neither
+        // starves the other after failures.
         if (receiver.format() == AlarmFormat.ALERTMANAGER
                 && !firingByKey.isEmpty()
                 && Math.abs(nowMillis - lastRepeatMillis) >= REPEAT_INTERVAL_MILLIS
@@ -270,6 +277,7 @@ public final class Outbox {
                     .map(each -> message(List.of(each), null))
                     .orElse(null);
         }
+        // An alarm that was rejected before is sent alone, to isolate the cause.
         int count = ready.get(0).refusals > 0
                 ? 1
                 : receiver.format()
@@ -285,7 +293,7 @@ public final class Outbox {
             if (receiver.format() == AlarmFormat.ALERTMANAGER
                     && known != null
                     && known.finding().level() != alarm.finding().level()) {
-                // The severity is a label, so there it makes another alert, and the former one must end.
+                // In Alertmanager the severity is a label, so a new severity is a new alert. Resolve the old alert.
                 alarms.add(new Alarm(1, alarm.at(), Alarm.RESOLVED, known.name(), known.summary(), known.finding()));
             }
             alarms.add(alarm);
@@ -400,7 +408,7 @@ public final class Outbox {
         return new AlarmView.Receiver(name, queue.size(), problem);
     }
 
-    /** The newest of the waiting alarms. One that has not been tried shows why those before it fail. */
+    /** The newest queued alarms. An alarm without an error of its own shows the receiver's current error. */
     Stream<Delivery> waiting() {
         return queue.stream()
                 .skip(Math.max(0, queue.size() - AlarmView.MAX_DELIVERIES))

@@ -64,7 +64,10 @@ public final class WebhookReceiver implements AlarmReceiver {
         this.name = format.optionName() + " " + resolveTarget().uri.getRawAuthority();
     }
 
-    /** The receiver of {@code --alarm-url}. For compatibility it ignores the environment's proxy, which may not reach it. */
+    /**
+     * The receiver of {@code --alarm-url}. For compatibility it ignores the proxy variables, since the proxy may be unable to reach the
+     * URL.
+     */
     public static WebhookReceiver plain(String url) {
         return new WebhookReceiver(AlarmFormat.JSON, () -> url, null, List.of(), Map.of());
     }
@@ -178,6 +181,7 @@ public final class WebhookReceiver implements AlarmReceiver {
             throw DeliveryException.unavailable(String.valueOf(e.getMessage()), 0);
         }
         post(target, format.request(target.uri, target.secret, alarms, nowMillis));
+        // Resolve the incident that a test alarm has opened.
         if (format == AlarmFormat.PAGERDUTY && alarms.get(0).finding().code().equals(Alarm.TEST)) {
             try {
                 post(
@@ -209,10 +213,11 @@ public final class WebhookReceiver implements AlarmReceiver {
                     "it cannot be reached" + viaProxy + " (" + cause.getClass().getSimpleName() + ": "
                             + cause.getMessage() + ")",
                     0);
-        } catch (IOException | IllegalArgumentException e) { // its message may have the address
+        } catch (IOException | IllegalArgumentException e) { // its message may contain the secret URL
             throw DeliveryException.refused(
                     "it gave no answer" + viaProxy + " (" + e.getClass().getSimpleName() + ")");
         }
+        // Path segments and query values may be tokens, so they are redacted from error messages too.
         Stream<String> tokens = Stream.of(
                         request.uri().getRawPath(),
                         request.uri().getPath(),

@@ -44,6 +44,7 @@ final class WebhookResponseCheck {
      */
     static void check(AlarmFormat sentFormat, URI uri, Http.Response response, Collection<String> secrets)
             throws DeliveryException {
+        // A plain JSON URL that belongs to a known chat bot is checked by that bot's rules.
         AlarmFormat format = sentFormat != AlarmFormat.JSON
                 ? sentFormat
                 : FORMAT_BY_BOT_PATH.entrySet().stream()
@@ -106,6 +107,7 @@ final class WebhookResponseCheck {
 
     private static String redactedExcerpt(String body, JsonNode json, Collection<String> secrets) {
         JsonNode message = firstPresent(json, "errmsg", "msg", "errors", "message", "error");
+        // Quote the message field of a JSON object, nothing of an HTML page, and otherwise the whole body.
         String text = json.isObject()
                 ? message.isString() ? message.asString() : message.toString()
                 : body.startsWith("<") ? "" : body;

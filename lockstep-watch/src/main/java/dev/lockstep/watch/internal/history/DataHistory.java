@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class DataHistory {
 
-    /** A shard that is flushed all day must not fill the page. */
+    /** Limits the list, so that a shard that is flushed repeatedly does not fill the web page. */
     static final int MAX_LOSSES_PER_SHARD = 5;
 
     /** Losses this close together get one timestamp: a cluster's shards are flushed and sampled at different moments. */
@@ -115,6 +115,7 @@ public final class DataHistory {
 
     /** Returns the losses from slots that have moved without their keys. Call it after adding the samples. */
     public synchronized List<Loss> checkSlotMoves(List<Shard> currentShards, long nowMillis) {
+        // Skip a loss if another loss of the same shard was already recorded in its period.
         return moves.update(currentShards, this::dataOf, nowMillis).stream()
                 .filter(detected -> losses.stream()
                         .noneMatch(known -> known.shard().equals(detected.shard())
@@ -125,6 +126,10 @@ public final class DataHistory {
                 .toList();
     }
 
+    /**
+     * Stores the loss, with the timestamp of another shard's nearly simultaneous loss if there is one. At the limit, the shard's smallest
+     * loss is evicted.
+     */
     private Loss recordLoss(Loss detected) {
         List<Loss> shardLosses = losses.stream()
                 .filter(loss -> loss.shard().equals(detected.shard()))
@@ -175,7 +180,7 @@ public final class DataHistory {
         return shards.values().stream().mapToLong(ShardData::fullCopies).sum();
     }
 
-    /** How many shards there are, or were when any server answered last. */
+    /** The number of shards in the most recent update. */
     public synchronized long shardCount() {
         long latestMillis = shards.values().stream()
                 .mapToLong(ShardData::seenAtMillis)

@@ -80,6 +80,7 @@ public record DataSample(
             expiring += group(line, 3);
             ttlSumMillis += (double) group(line, 3) * group(line, 4);
         }
+        // A command without a statistics line has 0 calls, or -1 (unknown) if the server has no command statistics.
         long defaultCalls = info.containsKey("cmdstat_info") || text.contains("\ncmdstat_") ? 0 : -1;
         long usedMemory = number(info, "used_memory");
         long maxMemory = number(info, "maxmemory");
@@ -117,7 +118,7 @@ public record DataSample(
                         text(info, "aof_last_write_status")));
     }
 
-    /** Of all databases; -1 if the server does not count them. */
+    /** The key count of all databases; -1 if the server does not count keys. */
     long keys() {
         return databases == null
                 ? -1

@@ -44,7 +44,7 @@ public final class History {
         }
     }
 
-    /** The worst lag in one step of a range. */
+    /** The highest replication lag in one time bucket of a chart. */
     public record Lag(long at, long millis) {}
 
     /** The persisted state. */
@@ -107,7 +107,7 @@ public final class History {
     }
 
     /** Records a node's current state. Returns the span that it was in until now, or the new span for a new node. */
-    public synchronized Span state(String shard, String address, String state, long nowMillis) {
+    public synchronized Span recordState(String shard, String address, String state, long nowMillis) {
         // A span cannot have begun in the future. It seems so after the clock was set back.
         Span before = openSpanByAddress.computeIfPresent(
                 address,
@@ -124,7 +124,7 @@ public final class History {
         return before == null ? begun : before;
     }
 
-    /** Whether a node was in this state before its present span too, as it is if watch has restarted. */
+    /** Whether the node's last closed span had this state, as when the state has lasted across a restart of the monitor. */
     public synchronized boolean wasPreviouslyIn(String address, String state) {
         return closedSpans.stream()
                 .filter(span -> span.address.equals(address))
@@ -190,7 +190,7 @@ public final class History {
         eventRevision++;
     }
 
-    /** The new events that are ready. Each is returned once. */
+    /** Removes and returns the unreported events that match the predicate. */
     public synchronized List<Event> takeUnreported(Predicate<Event> ready) {
         List<Event> taken = unreportedEvents.stream().filter(ready).toList();
         unreportedEvents.removeAll(taken);
@@ -202,7 +202,7 @@ public final class History {
     }
 
     public synchronized Totals totals() {
-        // A short full copy falls between two polls of its replica, but its primary counts it.
+        // Polling a replica may miss a short full sync, so the primaries' own counters are used too.
         return new Totals(failovers, Math.max(fullCopies, data.fullCopies()), dataLosses, lastOutageMillis);
     }
 
@@ -247,8 +247,7 @@ public final class History {
                         Instant.ofEpochMilli(Math.max(fromMillis, span.from)),
                         Instant.ofEpochMilli(Math.min(nowMillis, span.to)),
                         span.state));
-                // The latest name counts: a cluster's shard is named after the node that led it when this process
-                // started.
+                // Use the latest shard name, since a cluster's shards may be named differently in each run.
                 lanes.put(span.address, new Timeline.Lane(span.shard, span.address, parts));
             }
         }

@@ -25,10 +25,10 @@ final class LossDetector {
     /** This many keys or writes are a loss, however large the shard is. */
     private static final long ALWAYS_SIGNIFICANT_COUNT = 1_000;
 
-    /** Fewer keys than this come and go at any time. */
+    /** Smaller changes of the key count are treated as normal fluctuation. */
     static final long MIN_SIGNIFICANT_KEYS = 100;
 
-    /** Less of the replication stream may be only the primary's pings and the sentinels' hello messages. */
+    /** A smaller range of the replication stream may contain only the primary's pings and the sentinels' hello messages. */
     private static final long MIN_SIGNIFICANT_STREAM_BYTES = 4_096;
 
     private static final long MIN_AOF_BYTES_PER_KEY = 7;
@@ -40,7 +40,7 @@ final class LossDetector {
     /** The writes between two samples, and their range of replication offsets. */
     private record WriteInterval(long fromMillis, long fromOffset, long untilMillis, long untilOffset, long writes) {
 
-        /** How many of them a server lacks that has the stream up to this offset. */
+        /** Estimates how many of these writes are missing on a server that has the stream only up to this offset. */
         long writesAfter(long forkOffset) {
             if (forkOffset <= fromOffset) {
                 return forkOffset < untilOffset ? writes : 0;
@@ -103,7 +103,7 @@ final class LossDetector {
                 && !isReloaded(previous, current);
     }
 
-    /** By {@code DEBUG RELOAD}. */
+    /** Whether the same process has reloaded its data, as with {@code DEBUG RELOAD}. */
     private static boolean isReloaded(DataSample previous, DataSample current) {
         return current.isSameProcess(previous)
                 && current.history().equals(previous.history())
@@ -182,7 +182,10 @@ final class LossDetector {
         return current.hasRestartedSince(previous) || isReloaded(previous, current) ? Loss.RESTART : Loss.FAILOVER;
     }
 
-    /** Applications may have filled a restarted server again. A full copy also counts loaded keys, but then the history has a parent. */
+    /**
+     * The key count right after the discontinuity. After a restart this is the number loaded from disk, since applications may have
+     * refilled the server. That counter is ignored if there is a parent replication ID, because a full sync sets it too.
+     */
     private static long keysAtStart(DataSample previous, DataSample current) {
         boolean loadedFiles = current.hasRestartedSince(previous) && current.loaded() >= 0 && current.cut() < 0;
         return loadedFiles ? Math.min(current.loaded(), current.keys()) : current.keys();
@@ -235,7 +238,10 @@ final class LossDetector {
         return current.usedBytes() >= 0 && current.usedBytes() < previous.usedBytes() / 2 - BUFFER_ALLOWANCE_BYTES;
     }
 
-    /** How many keys were flushed. A server that does not count its commands, or whose counters were reset, shows that only by its keys. */
+    /**
+     * Estimates how many keys were flushed; 0 if none. If the flush counters are unavailable or were reset, a drop to 1% of the expected
+     * keys counts as a flush.
+     */
     private long flushedKeys(DataSample previous, DataSample current, long expectedKeys) {
         boolean reset = current.commands() < previous.commands();
         if (current.flushAlls() < 0 || (reset && current.flushAlls() + current.flushDbs() == 0)) {
@@ -278,7 +284,10 @@ final class LossDetector {
         return gone > 0 ? gone : refilled;
     }
 
-    /** How many keys may have expired or been evicted. A new primary has not counted all of these. */
+    /**
+     * A generous estimate of the keys expired or evicted between the samples. A new primary's counter misses some, so the result is also
+     * estimated from the recent rate and the average TTL, doubled for safety.
+     */
     private long maxExpiredKeys(DataSample previous, DataSample current) {
         long counted = current.isSameProcess(previous)
                 ? current.lapsed() - previous.lapsed()

@@ -18,11 +18,11 @@ public final class Series {
     private static final int KILOBYTE = 1_024;
 
     /** The persisted ring buffer. */
-    @SuppressWarnings("ArrayRecordComponent") // only the JSON's form
+    @SuppressWarnings("ArrayRecordComponent") // only serialized, never compared
     record Saved(long lastStep, int[] figures) {}
 
     /** One shard's chart data as JSON. A step has the time of its end, so that no drop is drawn before its cause. */
-    @SuppressWarnings("ArrayRecordComponent") // only the JSON's form
+    @SuppressWarnings("ArrayRecordComponent") // only serialized, never compared
     public record Columns(
             String shard, long[] at, long[] keys, long[] usedBytes, long[] maxBytes, long[] writesPerSecond) {}
 
@@ -42,7 +42,8 @@ public final class Series {
 
     void add(WatchState.Data data, long nowMillis) {
         long step = nowMillis / range.stepMillis();
-        // The steps in between were not seen, or lie in the future because the clock was set back.
+        // Clear the steps between the last write and now, at most one full ring. They were skipped, or lie in the
+        // future because the clock was set back.
         for (long skipped = Math.max(Math.min(step, lastStep) + 1, Math.max(step, lastStep) - Range.STEPS + 1);
                 skipped <= Math.max(step, lastStep);
                 skipped++) {
@@ -51,6 +52,7 @@ public final class Series {
         lastStep = step;
         int index = indexOf(step);
         int keys = pack(data.keys(), 1);
+        // The minimum of both key counts, ignoring an unknown (negative) value.
         values[index] = values[index] < 0 ? keys : keys < 0 ? values[index] : Math.min(keys, values[index]);
         values[index + 1] = Math.max(values[index + 1], pack(data.usedBytes(), KILOBYTE));
         values[index + 2] = pack(data.maxBytes(), KILOBYTE);

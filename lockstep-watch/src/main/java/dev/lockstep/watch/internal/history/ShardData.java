@@ -46,8 +46,9 @@ final class ShardData {
     }
 
     /**
-     * A replaced primary that does not know it yet. All writes that it still accepts will be lost.
+     * A replaced primary that still acts as a primary. All writes that it still accepts will be lost.
      *
+     * @param sample its last sample before it was replaced
      * @param successor the first sample of the new primary
      */
     private record FormerPrimary(DataSample sample, LossDetector detector, DataSample successor) {}
@@ -111,6 +112,8 @@ final class ShardData {
             return null;
         }
         DataSample baseline = lastSampleWithKeys();
+        // If the replaced primary still accepts writes, it keeps its detector, and the new primary starts with an
+        // empty one.
         if (former == null
                 && before != null
                 && baseline != null
@@ -126,7 +129,7 @@ final class ShardData {
         return loss;
     }
 
-    /** Follows a former primary that still takes writes. Returns what is lost with it once it has stopped, and else null. */
+    /** Keeps sampling a replaced primary that still accepts writes. Once it stops, returns the data lost with it; otherwise null. */
     @Nullable
     Loss checkFormerPrimary(Shard shard, Function<Node, List<DataSample>> samplesOf) {
         FormerPrimary replaced = former;
@@ -188,7 +191,7 @@ final class ShardData {
         return detector.last();
     }
 
-    /** The fewest keys of each step that ends after a moment. */
+    /** The minimum key count of each time bucket that ends after the given time. */
     LongStream minKeysPerStep(Range range, long sinceMillis, long nowMillis) {
         Series.Columns columns = columns("", range, nowMillis);
         return IntStream.range(0, columns.at().length)
@@ -216,7 +219,7 @@ final class ShardData {
         return unverifiedRestartAtMillis;
     }
 
-    /** How many full copies its primaries have begun in this run. */
+    /** How many full syncs the shard's primaries have served since this process started. */
     long fullCopies() {
         return fullCopies;
     }

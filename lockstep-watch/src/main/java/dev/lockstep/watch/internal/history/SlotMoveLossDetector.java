@@ -89,9 +89,10 @@ final class SlotMoveLossDetector {
             if (SlotRange.toSet(newOwner.slots()).intersects(slots)) {
                 DataSample sample = data.apply(newOwner.name()).lastSampleWithKeys();
                 if (sample == null) {
-                    return Optional.empty(); // the page lists it as not checked
+                    return Optional.empty(); // without a key count, nothing can be concluded
                 }
-                // A server that imports whole slots has their keys long before it owns them.
+                // Measure the gain from the last hour's minimum: a server that imports whole slots has their keys long
+                // before it owns them.
                 gained += sample.keys()
                         - (move.existingShards.contains(newOwner.name())
                                 ? data.apply(newOwner.name())

@@ -27,9 +27,9 @@ public final class Http {
     private Http() {}
 
     /**
-     * Reads an address. No message repeats it, because the address of a webhook is often its secret.
+     * Parses an HTTP(S) URL. Error messages never quote it, because a webhook's URL is often secret.
      *
-     * @param description names the address in a message
+     * @param description names the URL in error messages
      */
     public static URI parseUrl(String text, String description) {
         try {
@@ -107,7 +107,7 @@ public final class Http {
         }
     }
 
-    /** Empty if the body breaks off: for some receivers the status alone says that they took the alarm. */
+    /** Reads the response body; empty if reading fails, since the status alone may show success. */
     private static String readText(HttpURLConnection connection, int status, Duration timeout) {
         try {
             InputStream in = status < HttpURLConnection.HTTP_BAD_REQUEST
@@ -129,7 +129,10 @@ public final class Http {
         return connection;
     }
 
-    /** The JDK's timeout holds for each read, so a server that trickles its answer could keep the caller for ever. */
+    /**
+     * Waits for the status code within an overall timeout. The JDK's timeout applies per read, so a slowly responding server could
+     * otherwise block the caller indefinitely.
+     */
     private static int awaitStatus(HttpURLConnection connection, Duration timeout) throws IOException {
         connection.connect();
         CompletableFuture<Boolean> expired = new CompletableFuture<>();

@@ -7,8 +7,8 @@ import tools.jackson.databind.cfg.EnumFeature;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * The JSON of replies, alarms and the history. The reader takes what an older or a newer release wrote: it skips unknown fields, and a
- * missing one is null or 0. So a field that a release adds must allow for that.
+ * The JSON mapper for HTTP replies, alarms and history files. It reads the output of older and newer releases: unknown fields are skipped,
+ * and missing fields become null or 0. Any newly added field must tolerate that.
  */
 public final class Json {
 
@@ -21,7 +21,7 @@ public final class Json {
 
     private Json() {}
 
-    /** A record passes the fields that every release writes. The reader then refuses JSON that lacks one. */
+    /** Called by record constructors with their mandatory fields, so that deserialization fails if one is missing. */
     public static void requireFields(Object... fields) {
         for (Object field : fields) {
             Objects.requireNonNull(field, "a field is missing");

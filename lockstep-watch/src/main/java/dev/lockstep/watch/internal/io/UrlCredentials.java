@@ -25,7 +25,7 @@ public record UrlCredentials(String user, String password) {
         return USER_INFO.matcher(url).replaceFirst("$1");
     }
 
-    /** A plus stays a plus, and so does a percent sign that begins no escape. */
+    /** Decodes percent escapes, leaving {@code +} and any {@code %} that starts no escape unchanged. */
     private static String percentDecode(String text) {
         return URLDecoder.decode(text.replaceAll("%(?!\\p{XDigit}{2})", "%25").replace("+", "%2B"), UTF_8);
     }

@@ -120,7 +120,7 @@ public record Issue(
         return HEALTH.get(worst);
     }
 
-    /** What makes two issues the same one, although the figures in their texts change. */
+    /** The key that identifies an issue across checks. It excludes the texts, whose numbers change. */
     public List<String> identity() {
         return Arrays.asList(code, severity, where);
     }

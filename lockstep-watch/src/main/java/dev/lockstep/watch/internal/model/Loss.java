@@ -34,7 +34,9 @@ public record Loss(
     public static final String FLUSH = "flush";
     public static final String RESTART = "restart";
     public static final String FAILOVER = "failover";
+    /** Cluster slots were reassigned without their keys. */
     public static final String SLOTS = "slots";
+    /** The data was lost while the monitor was not running. */
     public static final String UNSEEN = "unseen";
 
     public Loss {
@@ -50,7 +52,11 @@ public record Loss(
         return new Loss(moment, name, label, server, cause, keysBefore, keysAfter, writes, keptUntil);
     }
 
-    /** @param name of the deployment */
+    /**
+     * Describes the loss for the user, with its impact and advice.
+     *
+     * @param name the deployment's name
+     */
     public Finding finding(String name) {
         String keys = keysBefore == 1
                 ? String.format(Locale.ROOT, "1 key became %,d", keysAfter)

@@ -95,10 +95,11 @@ public record WatchState(
             String address, boolean reachable, @Nullable String problem) {}
 
     /**
-     * What happened in a deployment since this process started.
+     * Counters of a deployment since this process started.
      *
-     * @param failovers changes of a primary, planned ones too, as the client counts them
-     * @param lastOutageMillis also of an earlier run; null if there was no outage
+     * @param failovers changes of primary, including planned ones
+     * @param fullCopies full syncs of replicas
+     * @param lastOutageMillis the duration of the last outage, possibly from an earlier run; null if there was none
      */
     public record Totals(
             long failovers,
@@ -107,11 +108,11 @@ public record WatchState(
             @Nullable Long lastOutageMillis) {}
 
     /**
-     * One running copy.
+     * One {@code lockstep sync} job, which may be split into several processes (members).
      *
-     * @param reached whether it answers; with members, whether each does so exactly once
-     * @param state its last answer, or that of its members together; null if it never gave one
-     * @param members empty for a copy of one process
+     * @param reached whether it is reachable; with members, whether each is reachable at exactly one URL
+     * @param state its last reported state, aggregated over its members; null if it never replied
+     * @param members empty for a job of one process
      */
     public record CopyView(
             String name,
@@ -135,12 +136,12 @@ public record WatchState(
     }
 
     /**
-     * One member of a copy, or one of its addresses.
+     * One process of a split sync job, or a configured URL that matches no such process.
      *
-     * @param member such as 0/3; null if it is not known
-     * @param url null if it is missing
-     * @param silence why its address does not answer; null if it does
-     * @param state its last answer; null if it never gave one
+     * @param member "index/count", such as 0/3; null if unknown
+     * @param url null if no URL serves this member
+     * @param silence why the URL is unreachable; null if it is reachable
+     * @param state its last reported state; null if it never replied
      */
     public record MemberView(
             @Nullable String member,

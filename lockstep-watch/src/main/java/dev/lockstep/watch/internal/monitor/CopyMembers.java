@@ -42,7 +42,10 @@ final class CopyMembers {
 
     private CopyMembers() {}
 
-    /** Each member by its number, and then the addresses that belong to no number. Empty for a copy of one process. */
+    /**
+     * Matches the polled URLs to members. Returns the members in index order, then the URLs that match none. Empty for a copy of one
+     * process.
+     */
     static List<MemberView> of(List<PollResult> results) {
         if (results.size() == 1 && results.get(0).member() == null) {
             return List.of();
@@ -61,6 +64,7 @@ final class CopyMembers {
                 memberResults.add(result);
             }
         }
+        // An unreachable URL keeps the member that it last reported, unless another URL has that member.
         List<PollResult> unidentified = new ArrayList<>();
         for (PollResult result : unreachable) {
             List<PollResult> memberResults = resultsByMember.get(result.member());
@@ -68,7 +72,8 @@ final class CopyMembers {
         }
         List<List<PollResult>> missingMembers =
                 resultsByMember.values().stream().filter(List::isEmpty).toList();
-        if (missingMembers.size() == 1 && unidentified.size() == 1) { // one cause, which should raise one alarm
+        // Assume that the only unidentified URL is the only missing member, so that one cause raises one alarm.
+        if (missingMembers.size() == 1 && unidentified.size() == 1) {
             missingMembers.get(0).add(unidentified.remove(0));
         }
         List<MemberView> members = new ArrayList<>();
@@ -111,8 +116,8 @@ final class CopyMembers {
     }
 
     /**
-     * The sum over the members that answer, with the phase and the times of the one that is furthest behind. An incomplete copy is
-     * connecting, and has no figures. Null if no address answers.
+     * Aggregates the reachable members: sums of rates and bytes, and the phase and times of the slowest member. An incomplete copy has the
+     * phase "connecting" and no metrics. Null if no URL is reachable.
      */
     static @Nullable CopyState aggregate(List<MemberView> members) {
         List<CopyState> states = members.stream()
@@ -124,6 +129,7 @@ final class CopyMembers {
             return null;
         }
         List<CopyState> counted = isComplete(members) ? states : List.of();
+        // A member reports no lag until its full copy is done.
         List<CopyState> copying =
                 counted.stream().filter(state -> state.lagMillis() == null).toList();
         boolean endIsKnown = copying.stream().allMatch(state -> state.secondsLeft() != null);
@@ -150,7 +156,7 @@ final class CopyMembers {
                 comparison(states, members.size()));
     }
 
-    /** Null if no member has the figure. */
+    /** Combines one metric over the members; null if none reports it. */
     private static @Nullable Long merged(
             List<CopyState> states, Function<CopyState, @Nullable Long> metric, BinaryOperator<Long> merge) {
         return states.stream()
@@ -160,7 +166,10 @@ final class CopyMembers {
                 .orElse(null);
     }
 
-    /** A difference or a failure of one member counts at once. The copy is equal only when all have compared their slots. */
+    /**
+     * Merges the members' source-target comparisons. A difference or a failure of any member is reported at once; otherwise the result is
+     * null until all members have compared their slots.
+     */
     private static @Nullable Comparison comparison(List<CopyState> states, int members) {
         List<Comparison> all = states.stream()
                 .map(CopyState::comparison)
@@ -168,11 +177,11 @@ final class CopyMembers {
                 .toList();
         Comparison worst = all.stream()
                 .max(Comparator.<Comparison, Boolean>comparing(each -> each.different() > 0)
-                        .thenComparing(CopyRules::checkFailedComparison)
+                        .thenComparing(CopyRules::isFailedComparison)
                         .thenComparing(each -> !each.verdict().equals("equal"))
                         .thenComparing(Comparison::at, Comparator.reverseOrder()))
                 .orElse(null);
-        if (worst == null || CopyRules.checkFailedComparison(worst)) {
+        if (worst == null || CopyRules.isFailedComparison(worst)) {
             return worst;
         }
         if (worst.different() == 0 && all.size() < members) {

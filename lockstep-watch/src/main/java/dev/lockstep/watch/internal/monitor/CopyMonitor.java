@@ -90,6 +90,7 @@ public final class CopyMonitor {
                 IntStream.range(0, urls.size()).mapToObj(results::get).toList();
         List<MemberView> members = CopyMembers.of(all);
         PollResult first = all.get(0);
+        // The member list is empty for a copy of one process, whose state is then used directly.
         CopyState state = members.isEmpty() && first.error() == null ? first.state() : CopyMembers.aggregate(members);
         if (state != null && CopyMembers.isComplete(members)) {
             view = view(true, rules.evaluate(state, before, nowMillis), state, members);

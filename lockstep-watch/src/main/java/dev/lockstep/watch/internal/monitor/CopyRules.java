@@ -79,7 +79,7 @@ public final class CopyRules {
     }
 
     private List<Finding> checkComparison(@Nullable Comparison last, List<Issue> previous) {
-        if (last != null && checkFailedComparison(last)) {
+        if (last != null && isFailedComparison(last)) {
             return checkFailedComparison(last, previous);
         }
         firstFailure = null;
@@ -130,13 +130,15 @@ public final class CopyRules {
     }
 
     /**
-     * Not every member answers exactly once. The earlier findings stay, because they may be those of a member that does not.
+     * Evaluates a copy with a missing, unreachable, duplicate or unexpected member. Earlier findings are kept, since they may concern an
+     * unreachable member.
      *
-     * @param others the state of the members that answer; null if none does
+     * @param reachableState the aggregated state of the reachable members; null if there is none
      */
     List<Issue> evaluateIncomplete(
-            List<MemberView> members, @Nullable CopyState others, List<Issue> previous, long nowMillis) {
-        List<Finding> findings = new ArrayList<>(others == null ? List.of() : findProblems(others, previous));
+            List<MemberView> members, @Nullable CopyState reachableState, List<Issue> previous, long nowMillis) {
+        List<Finding> findings =
+                new ArrayList<>(reachableState == null ? List.of() : findProblems(reachableState, previous));
         for (MemberView member : members) {
             String subject = member.member() == null ? where : "member " + member.member() + " of " + where;
             switch (member.status()) {
@@ -152,7 +154,7 @@ public final class CopyRules {
             }
         }
         return mergeWithPrevious(
-                findings, others == null ? Set.of() : Set.of(UNREACHABLE, INCOMPLETE), previous, nowMillis);
+                findings, reachableState == null ? Set.of() : Set.of(UNREACHABLE, INCOMPLETE), previous, nowMillis);
     }
 
     private Finding unreachable(String subject, String reason) {
@@ -202,7 +204,7 @@ public final class CopyRules {
     }
 
     /** Whether a comparison ended with an error. Its counts then say nothing about the keys. */
-    public static boolean checkFailedComparison(CopyState.Comparison comparison) {
+    public static boolean isFailedComparison(CopyState.Comparison comparison) {
         return comparison.verdict().equals("failed");
     }
 }

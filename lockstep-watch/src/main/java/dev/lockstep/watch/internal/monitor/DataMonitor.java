@@ -53,6 +53,8 @@ final class DataMonitor {
         recordLoss(history.data.checkFormerPrimary(shard, samples::drain), nowMillis);
         WatchState.Data data = history.data.recordCurrentStats(
                 shard, nowMillis - samples.interval().toMillis() - SAMPLE_GRACE_MILLIS, nowMillis);
+        // A shard is listed as not checked in two cases: its primary recently restarted from files that may have
+        // lacked writes, or it is reachable but reports no key counts.
         notChecked.remove(shard.name());
         if (primary == null || !primary.reachable() || (data != null && data.keys() != null)) {
             awaitingSampleSinceMillis.remove(shard.name());
@@ -123,6 +125,7 @@ final class DataMonitor {
         return List.copyOf(notChecked.values());
     }
 
+    /** One value per shard that changes when its primary starts or stops rejecting writes. */
     List<String> writeHealthFingerprints(Topology topology) {
         return topology.shards().stream()
                 .map(history.data::lastSample)

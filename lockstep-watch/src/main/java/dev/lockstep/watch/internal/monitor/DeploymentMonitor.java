@@ -136,8 +136,8 @@ public final class DeploymentMonitor {
         topology = latest;
         fallbackSeeds.update(latest, isAnyServerReachable(), nowMillis);
         history.matchShards(latest.shards(), nowMillis);
-        // Half of the timeout, so that a slow answer before the silence does not make a frozen node look like a dead
-        // one.
+        // A failure noticed at least this long after the last reply counts as a freeze rather than a crash. Only half
+        // of the timeout is added, to allow for a slow last reply.
         long freezeDetectionMillis =
                 INTERVAL.toMillis() + deployment.socketTimeout().toMillis() / 2;
         List<ShardState> states = new ArrayList<>();
@@ -179,12 +179,13 @@ public final class DeploymentMonitor {
         offsetLogs.keySet().removeIf(address -> !members.contains(address.toString()));
         data.finishUpdate(latest, nowMillis);
         detectMissingReplicas(nowMillis);
+        // Version 0 means that no primary has been found yet, so the member list is incomplete.
         if (latest.version() > 0) {
             replicaRules.retainMembers(members);
         }
     }
 
-    /** Sentinels and a cluster remember a replica that is away. A primary alone does not. */
+    /** Tracks the replicas of a standalone primary, which forgets a disconnected replica, unlike sentinels and clusters. */
     private void detectMissingReplicas(long nowMillis) {
         if (observation.watcher().deployment().mode() != Deployment.Mode.STANDALONE
                 || topology.shards().isEmpty()) {
@@ -197,6 +198,8 @@ public final class DeploymentMonitor {
             replicaRules.onPrimaryUnavailable(nowMillis);
             return;
         }
+        // After a failover among hidden replicas, it is unknown which was promoted, so none can be reported as
+        // missing.
         if (lastReplicationId.equals(info.parentHistory())
                 && shard.replicas().stream().noneMatch(Node::reachable)) {
             replicaRules.forgetAll();
@@ -237,7 +240,10 @@ public final class DeploymentMonitor {
         return ownIssues.isEmpty() ? doctor.issues() : Issue.union(doctor.issues(), ownIssues);
     }
 
-    /** An examination of many servers takes seconds, and the page must not be green meanwhile. Its finding then replaces this one. */
+    /**
+     * Reports unreachable primaries without waiting for the doctor, whose checks may take seconds. The doctor's finding later replaces this
+     * one.
+     */
     private List<Finding> unreachablePrimaryFindings(long nowMillis) {
         List<Finding> findings = new ArrayList<>();
         for (Shard shard : topology.shards()) {
@@ -280,24 +286,25 @@ public final class DeploymentMonitor {
                 .with(fallbackSeeds.saved());
     }
 
-    /** The replicas that a primary without sentinels has had, also those that are gone. Any thread may ask. */
+    /** The replicas that a standalone primary has had, including missing ones. Thread-safe. */
     List<String> knownReplicas() {
         return knownReplicas.stream().map(ReplicaRules.KnownReplica::address).toList();
     }
 
-    /** Changes when a primary begins or ends to refuse writes. */
-    List<String> healthOfPrimaries() {
+    /** One value per shard that changes when its primary starts or stops rejecting writes. */
+    List<String> writeHealthFingerprints() {
         return data.writeHealthFingerprints(topology);
     }
 
+    /** Records the node's state and any resulting event, and returns the state with the replication lag, if that is known. */
     private NodeState updateNode(Shard shard, Node node, long nowMillis) {
         String address = node.address().toString();
         Optional<HiddenReplica> hidden = HiddenReplica.of(observation.watcher().deployment(), shard, node);
         String state = hidden.isPresent() ? NodeState.HIDDEN : stateOf(shard, node);
-        History.Span before = history.state(shard.name(), address, state, nowMillis);
-        boolean same = before.state().equals(state);
+        History.Span before = history.recordState(shard.name(), address, state, nowMillis);
+        boolean stateUnchanged = before.state().equals(state);
         if (state.equals(NodeState.NO_ANSWER)) {
-            if (same
+            if (stateUnchanged
                     && nowMillis - before.from() >= FailoverDetector.MIN_OUTAGE_MILLIS
                     && recordedAsUnreachable.add(address)
                     && !history.wasPreviouslyIn(address, state)) {
@@ -307,10 +314,10 @@ public final class DeploymentMonitor {
             history.add(Event.of(nowMillis, Event.ANSWERS, shard.name(), address)
                     .withOutageMillis(nowMillis - before.from()));
         }
-        if (!same && state.equals(NodeState.FULL_COPY)) {
+        if (!stateUnchanged && state.equals(NodeState.FULL_COPY)) {
             history.add(Event.of(nowMillis, Event.FULL_COPY, shard.name(), address));
         }
-        Instant since = Instant.ofEpochMilli(same ? before.from() : nowMillis);
+        Instant since = Instant.ofEpochMilli(stateUnchanged ? before.from() : nowMillis);
         Node primary = shard.primary();
         if (hidden.isPresent()) {
             HiddenReplica replica = hidden.get();
@@ -339,7 +346,10 @@ public final class DeploymentMonitor {
                 null);
     }
 
-    /** The primary gives the age of the acknowledgement in whole seconds, so it may be one more. */
+    /**
+     * A lower bound on a hidden replica's lag. One second is added to the age of its acknowledgement, which the primary reports in whole
+     * seconds.
+     */
     private @Nullable Long lagMillis(HiddenReplica replica, @Nullable Node primary) {
         ReplicationInfo.AttachedReplica listed = replica.listed();
         if (listed == null || primary == null) {
@@ -377,7 +387,7 @@ public final class DeploymentMonitor {
         return waiting;
     }
 
-    /** The new events whose figures are final, or all new ones if watch ends. */
+    /** Takes the new events whose measurements are final, or all new events at shutdown. */
     public List<Event> takeEvents(boolean shuttingDown) {
         return history.takeUnreported(event ->
                 shuttingDown || failoverDetectors.values().stream().noneMatch(detector -> detector.isMeasuring(event)));

@@ -39,7 +39,7 @@ public final class DoctorScheduler {
     /** A JVM that has just started needs seconds to find the primary. An alarm in that time would be false. */
     private static final long STARTUP_GRACE_MILLIS = 10_000;
 
-    /** Between the first examinations of two deployments. All at once would delay the polls. */
+    /** Staggers the deployments' first examinations, which would delay topology polling if they all ran at once. */
     private static final long STAGGER_MILLIS = 300;
 
     /** Settings change seldom, so they are read only at every twelfth interval, and at most once a minute. */
@@ -47,7 +47,7 @@ public final class DoctorScheduler {
 
     private static final long MIN_CONFIG_INTERVAL_MILLIS = 60_000;
 
-    /** An examination that is this much overdue hangs or fails. */
+    /** An examination that is overdue by this much is reported as hanging or failing. */
     private static final long OVERDUE_MILLIS = 60_000;
 
     private final DeploymentMonitor monitor;
@@ -65,7 +65,9 @@ public final class DoctorScheduler {
     private volatile List<NotChecked> configNotChecked = List.of();
     private volatile boolean examined;
     private volatile boolean configCheckRetried;
+    /** When the last examination ended; 0 before the first. */
     private volatile long stateCheckedAtMillis;
+
     private volatile long configCheckedAtMillis;
 
     /** For how long this process has waited for an examination to succeed. Time in which it was suspended does not count. */
@@ -115,7 +117,8 @@ public final class DoctorScheduler {
         intervalMillis = Math.max(MIN_INTERVAL_MILLIS, totalServers * INTERVAL_MILLIS_PER_SERVER);
         List<Object> fingerprint = fingerprint();
         long ownServers = topology.shards().stream().flatMap(Shard::nodes).count();
-        // Until a primary is found the topology stays at version 0, so changes cannot be detected.
+        // Examine soon after a change, and otherwise at the regular interval. Until a primary is found (topology
+        // version 0), changes cannot be detected, so the minimum interval applies.
         long delayMillis = !fingerprint.equals(lastFingerprint)
                 ? ownServers * CHANGE_DELAY_MILLIS_PER_SERVER
                 : topology.version() == 0 ? MIN_INTERVAL_MILLIS : intervalMillis;
@@ -130,7 +133,7 @@ public final class DoctorScheduler {
     private List<Object> fingerprint() {
         return List.of(
                 observation.watcher().seen().version(),
-                monitor.healthOfPrimaries(),
+                monitor.writeHealthFingerprints(),
                 observation.watcher().sentinels().stream()
                         .map(view -> view.reachable() + " " + view.primary() + " " + view.flags())
                         .toList());
@@ -167,6 +170,7 @@ public final class DoctorScheduler {
                                 .mergeConfigFindings(configIssues, report.findings(), configNotChecked),
                         clock.millis());
                 issues = Issue.union(stateIssues, configIssues);
+                // 0 makes the configuration check due at the next examination.
                 configCheckedAtMillis = hasNewGaps && !configCheckRetried ? 0 : clock.millis();
                 configCheckRetried = configCheckedAtMillis == 0;
             }

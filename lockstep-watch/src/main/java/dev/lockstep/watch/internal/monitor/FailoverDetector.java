@@ -37,7 +37,10 @@ final class FailoverDetector {
 
     private @Nullable Node primary;
 
-    /** The run_id of each replica that the primary has had. One that is promoted leaves its list before the address moves. */
+    /**
+     * The run IDs of all replicas that this primary has had. They are remembered because a promoted replica leaves the primary's list
+     * before the primary's address moves to it.
+     */
     private final Set<String> replicaRunIds = new HashSet<>();
 
     /** The primary's offset samples, frozen while it is unreachable. */
@@ -67,6 +70,8 @@ final class FailoverDetector {
         if (current == null || !current.reachable() || (info != null && info.role() != Role.PRIMARY)) {
             return;
         }
+        // The cases, in order: no replication ID is reported; another node has taken over; the primary is unchanged or
+        // has restarted; a successor has the same address, after an outage or without one.
         if (before != null) {
             if (info == null) {
                 detectWithoutReplicationId(shard.name(), before, current, nowMillis);
@@ -158,7 +163,7 @@ final class FailoverDetector {
         }
     }
 
-    /** The address has moved while the former primary answered. When it did, and so what that cost, was not seen. */
+    /** Records that the address moved to a successor while the former primary was reachable. The outage and the lost bytes are unknown. */
     private void recordAddressMove(String shard, NodeAddress address, ReplicationInfo info, long nowMillis) {
         Long keptUntilMillis = primaryLog.lastMillisAtOrBelow(info.parentCut());
         eventLog.add(new Event(
@@ -198,6 +203,7 @@ final class FailoverDetector {
         if (unreachableSinceMillis == null && nowMillis - primaryLog.lastReplyAtMillis() >= freezeDetectionMillis) {
             unreachableSinceMillis = nowMillis; // the failover was quicker than the watcher's timeout
         }
+        // The last offset that the successor shares with the former primary; -1 if it does not descend from it.
         long forkOffset = primaryLog.replicationId().equals(info.parentHistory()) ? info.parentCut() : -1;
         Long keptUntilMillis = primaryLog.lastMillisAtOrBelow(forkOffset);
         // A former primary that is still up also streams the sentinels' hello messages, which would count as a loss.
@@ -221,7 +227,10 @@ final class FailoverDetector {
         eventLog.add(event);
     }
 
-    /** A process that dies cuts its connections at once. A frozen one is noticed later, but its offset tells how long it went on. */
+    /**
+     * Estimates when the primary accepted its last write. A crash closes connections, and so is noticed at once. A freeze is noticed later,
+     * so its time is extrapolated from the final offset.
+     */
     private long estimateLastWriteMillis(long noticedAtMillis, long lastOffset) {
         boolean connectionWasClosed = noticedAtMillis - primaryLog.lastReplyAtMillis() < freezeDetectionMillis;
         return connectionWasClosed
@@ -229,7 +238,7 @@ final class FailoverDetector {
                 : Math.min(noticedAtMillis, primaryLog.estimateMillisAt(lastOffset));
     }
 
-    /** Whether the figures of this event may still change. */
+    /** Whether this event's outage duration is still being measured. */
     boolean isMeasuring(Event event) {
         return pendingFailover != null && pendingFailover.event.equals(event);
     }

@@ -78,6 +78,8 @@ final class FindingRetention {
 
     private boolean cannotBeRechecked(Issue old) {
         if (topology.version() == 0) { // no primary has answered since the start
+            // Keep a server's finding while that server is unreachable. Keep findings without a server too, except a
+            // deployment-wide "no primary".
             return old.server() == null
                     ? !old.code().equals(NoPrimary.CODE) || old.shard() != null
                     : !reachable.contains(old.server());
@@ -93,6 +95,10 @@ final class FindingRetention {
                 || !shard.primary().reachable();
     }
 
+    /**
+     * Whether a new finding only restates a retained outage: it reports the dead primary as a down replica, or reports the missing primary
+     * for the whole shard or deployment. A finding with the same code and location is an update, not a repeat.
+     */
     private boolean repeatsOutage(Finding finding, List<Issue> outages) {
         if (outages.stream().anyMatch(old -> isAbout(old, finding.code(), finding.where()))) {
             return false;

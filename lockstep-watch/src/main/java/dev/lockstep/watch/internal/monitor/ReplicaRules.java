@@ -31,10 +31,10 @@ public final class ReplicaRules {
     static final String DOWN = "replica-down";
     static final Duration MISSING_RETENTION = Duration.ofDays(1);
 
-    /** An address may turn out to be another name of a server that is known already. */
+    /** A replica seen for less time is not reported as missing, since its address may have been an alias of a known server. */
     private static final long MIN_MEMBERSHIP_MILLIS = 2_000;
 
-    /** A replica needs so long to find its primary again. */
+    /** The time that replicas get to reconnect after their primary was unavailable. */
     private static final long RECONNECT_GRACE_MILLIS = 3_000;
 
     /** When a replica was first and last seen, in epoch milliseconds. Stored as JSON. */
@@ -113,6 +113,8 @@ public final class ReplicaRules {
     void updateMembers(Shard shard, Predicate<String> isAlias, long nowMillis) {
         Set<String> members =
                 shard.nodes().map(node -> node.address().toString()).collect(Collectors.toSet());
+        // Forget a replica if its entry has expired, if it is the primary now, or if it has left and was only
+        // short-lived or an alias.
         knownReplicas
                 .values()
                 .removeIf(replica -> nowMillis - replica.until > MISSING_RETENTION.toMillis()
@@ -127,6 +129,7 @@ public final class ReplicaRules {
             if (before != null) {
                 knownReplicas.put(address, new KnownReplica(address, before.from, nowMillis));
             } else if (shard.hasInStep(replica)) {
+                // A new in-sync replica counts as the replacement of one known replica that is not in sync.
                 Set<String> inSync = shard.replicas().stream()
                         .filter(shard::hasInStep)
                         .map(node -> node.address().toString())
@@ -138,6 +141,7 @@ public final class ReplicaRules {
                 knownReplicas.put(address, new KnownReplica(address, nowMillis, nowMillis));
             }
         }
+        // During the reconnect grace period, only replicas that were already reported count as missing.
         missingFindings = knownReplicas.values().stream()
                 .filter(replica -> !members.contains(replica.address))
                 .filter(replica -> Math.abs(nowMillis - primaryUnavailableAtMillis) >= RECONNECT_GRACE_MILLIS

@@ -60,7 +60,7 @@ final class Page {
         return routes;
     }
 
-    /** A browser takes each CR LF for an LF before it compares the hash. */
+    /** The CSP hash of the inline script. CRLF is normalized to LF, as browsers do before hashing. */
     private static String hashOfScript() {
         String page = new String(read("index.html").body(), UTF_8).replace("\r\n", "\n");
         String script = page.substring(page.indexOf("<script>") + "<script>".length(), page.indexOf("</script>"));

@@ -27,8 +27,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Exports a {@link WatchState} as Micrometer meters. Metrics that the client or {@code sync} also export have the same names. docs/watch.md
- * lists them.
+ * Exports a {@link WatchState} as Micrometer meters, for deployments, backups and copies ({@code lockstep sync} jobs, whose processes are
+ * called members). Metrics that the client or {@code sync} also export have the same names. docs/watch.md lists them.
  */
 public final class WatchMeters {
 
@@ -70,17 +70,17 @@ public final class WatchMeters {
 
     public static void bind(WatchState state, long failedAlarms, MeterRegistry registry) {
         WatchMeters meters = new WatchMeters(registry);
-        state.deployments().forEach(meters::add);
-        state.copies().forEach(meters::add);
-        state.backups().forEach(backup -> meters.add(backup, state.at()));
+        state.deployments().forEach(meters::addDeployment);
+        state.copies().forEach(meters::addCopy);
+        state.backups().forEach(backup -> meters.addBackup(backup, state.at()));
         state.receivers()
                 .forEach(each -> meters.gauge("alarms.waiting", Tags.of("receiver", each.name()), each.waiting()));
         meters.counter("alarms.failed", Tags.empty(), failedAlarms);
     }
 
-    private void add(DeploymentState deployment) {
+    private void addDeployment(DeploymentState deployment) {
         Tags tags = Tags.of("name", deployment.name());
-        add(tags, deployment.findings(), deployment.accepted(), deployment.examined());
+        addFindings(tags, deployment.findings(), deployment.accepted(), deployment.examined());
         gauge("not.checked", tags, deployment.notChecked().size());
         counter("data.losses", tags, deployment.totals().dataLosses());
         counter("failovers", tags, deployment.totals().failovers());
@@ -92,9 +92,10 @@ public final class WatchMeters {
                     "primary.up",
                     shardTags,
                     shard.nodes().stream().anyMatch(node -> node.state().equals(NodeState.PRIMARY)));
-            add(shardTags.and("label", shard.label()), shard.data());
+            addShardData(shardTags.and("label", shard.label()), shard.data());
             for (NodeState node : shard.nodes()) {
                 Tags nodeTags = shardTags.and("server", node.address());
+                // A hidden replica is known only from its primary's INFO, so its reachability is unknown.
                 if (!node.state().equals(NodeState.HIDDEN)) {
                     flag("server.up", nodeTags, !node.state().equals(NodeState.NO_ANSWER));
                 }
@@ -108,9 +109,9 @@ public final class WatchMeters {
                 .forEach(sentinel -> flag("sentinel.up", tags.and("server", sentinel.address()), sentinel.reachable()));
     }
 
-    private void add(CopyView copy) {
+    private void addCopy(CopyView copy) {
         Tags tags = Tags.of("name", copy.name());
-        add(tags, copy.findings(), copy.accepted(), copy.examined());
+        addFindings(tags, copy.findings(), copy.accepted(), copy.examined());
         flag("sync.up", tags, copy.reached());
         Set<String> listed = new HashSet<>();
         for (MemberView each : copy.members()) {
@@ -127,15 +128,15 @@ public final class WatchMeters {
             gauge("sync.lag.bytes", tags, state.lagBytes());
             seconds("sync.lag.seconds", tags, state.lagMillis());
             CopyState.Comparison last = state.comparison();
-            if (last != null && !CopyRules.checkFailedComparison(last)) {
+            if (last != null && !CopyRules.isFailedComparison(last)) {
                 gauge("verify.different", tags, last.different());
             }
         }
     }
 
-    private void add(BackupView backup, Instant now) {
+    private void addBackup(BackupView backup, Instant now) {
         Tags tags = Tags.of("name", backup.name());
-        add(tags, backup.findings(), backup.accepted(), backup.examined());
+        addFindings(tags, backup.findings(), backup.accepted(), backup.examined());
         gauge("backup.size.bytes", tags, backup.bytes());
         BackupReport.Upload upload = backup.upload();
         if (upload != null) {
@@ -153,7 +154,7 @@ public final class WatchMeters {
         }
     }
 
-    private void add(Tags tags, WatchState.@Nullable Data data) {
+    private void addShardData(Tags tags, WatchState.@Nullable Data data) {
         if (data != null) {
             gauge("keys", tags, data.keys());
             gauge("memory.used.bytes", tags, data.usedBytes());
@@ -162,7 +163,7 @@ public final class WatchMeters {
         }
     }
 
-    private void add(Tags tags, List<Issue> issues, List<WatchState.Accepted> accepted, boolean examined) {
+    private void addFindings(Tags tags, List<Issue> issues, List<WatchState.Accepted> accepted, boolean examined) {
         int worst = Issue.worstRank(issues);
         gauge("health", tags, examined || worst > 0 ? (Integer) worst : null);
         issues.forEach(issue -> flag("finding", issueTags(tags, issue), true));

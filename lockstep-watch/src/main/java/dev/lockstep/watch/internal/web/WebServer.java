@@ -35,7 +35,9 @@ public final class WebServer implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(WebServer.class);
 
-    /** A probe of Kubernetes or of a load balancer has no token, so the answers to these paths must tell nothing else. */
+    /**
+     * These paths need no token, since Kubernetes and load balancer probes have none. Their responses must reveal nothing but the health.
+     */
     private static final Set<String> PROBE_PATHS = Set.of("/healthz", "/readyz");
 
     private static final int MAX_CONCURRENT_REQUESTS = 100;

@@ -164,7 +164,7 @@ class CopyMembersTest {
         assertThat(once().state().comparison())
                 .isEqualTo(new Comparison(Instant.ofEpochSecond(7), "equal", 300, 0, "equal"));
         states = List.of(compared(0, "equal", 0), compared(1, "failed", 0), compared(2, "equal", 0));
-        assertThat(CopyRules.checkFailedComparison(once().state().comparison())).isTrue();
+        assertThat(CopyRules.isFailedComparison(once().state().comparison())).isTrue();
         states = List.of(compared(0, "failed", 0), compared(1, "different", 2), live(2, 0));
         assertThat(codes(lasting().findings())).containsExactly("copy-differs");
     }

@@ -38,7 +38,7 @@ class HistoryTest {
         long now = 0;
         for (int i = 0; i < 2 * History.MAX_SPANS; i++) {
             now += 50_000;
-            history.state("shard", "node", i % 2 == 0 ? "replica" : "no-answer", now);
+            history.recordState("shard", "node", i % 2 == 0 ? "replica" : "no-answer", now);
             history.recordLag(i, now);
             if (i % 10 == 0) {
                 history.add(Event.of(now, Event.NO_ANSWER, "shard", "node"));
@@ -157,10 +157,10 @@ class HistoryTest {
     void thePictureGoesOnAfterTheClockIsSetBack() {
         History history = new History(History.Saved.EMPTY);
         long now = 10_000_000;
-        history.state("shard", "node", "replica", now + 3_000_000);
-        history.state("shard", "node", "primary", now + 3_600_000);
+        history.recordState("shard", "node", "replica", now + 3_000_000);
+        history.recordState("shard", "node", "primary", now + 3_600_000);
         history.recordLag(7, now + 3_600_000);
-        history.state("shard", "node", "primary", now);
+        history.recordState("shard", "node", "primary", now);
         History.Timeline picture = history.timeline(Range.HOUR, now + 1_000);
         assertThat(picture.nodes().get(0).spans())
                 .containsExactly(new History.Timeline.Part(Instant.ofEpochMilli(now), picture.to(), "primary"));
