@@ -18,7 +18,7 @@ final class FixText {
     private final List<String> lines = new ArrayList<>();
 
     /** The instructions that make each server's changes survive a restart. They are printed after all other lines. */
-    private final Map<Location, Keeping.PersistStep> persistSteps = new LinkedHashMap<>();
+    private final Map<Location, PersistSteps.PersistStep> persistSteps = new LinkedHashMap<>();
 
     static FixText of(String text) {
         return new FixText().add(text);
@@ -77,7 +77,7 @@ final class FixText {
     }
 
     /** Adds the step that persists a server's changes. Of two steps for one server, the one that waits for the AOF wins. */
-    FixText persist(Keeping.PersistStep step) {
+    FixText persist(PersistSteps.PersistStep step) {
         persistSteps.merge(step.server(), step, (first, second) -> second.waitsForAof() ? second : first);
         return this;
     }
@@ -88,7 +88,7 @@ final class FixText {
 
     @Override
     public String toString() {
-        return Stream.concat(lines.stream(), persistSteps.values().stream().map(Keeping.PersistStep::text))
+        return Stream.concat(lines.stream(), persistSteps.values().stream().map(PersistSteps.PersistStep::text))
                 .collect(Collectors.joining("\n"));
     }
 }

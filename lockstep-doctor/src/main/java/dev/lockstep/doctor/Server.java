@@ -151,14 +151,14 @@ record Server(
         String command = "CONFIG SET " + name + " " + RedisCli.quoted(value);
         // With -e, redis-cli fails on an error reply, so that the wait for the AOF is skipped.
         return name.equals(RecommendedSettings.APPENDONLY)
-                ? FixText.of(cliCommand("-e " + command) + " && " + Keeping.waitForAofCommand(this))
-                        .persist(Keeping.forServer(this, true))
+                ? FixText.of(cliCommand("-e " + command) + " && " + PersistSteps.waitForAofCommand(this))
+                        .persist(PersistSteps.forServer(this, true))
                 : withPersistStep(cliCommand(command));
     }
 
     /** A fix with this command line, and the instructions that make the change survive a restart. */
     FixText withPersistStep(String change) {
-        return FixText.of(change).persist(Keeping.forServer(this, false));
+        return FixText.of(change).persist(PersistSteps.forServer(this, false));
     }
 
     boolean storesUsersInConfigFile() {

@@ -25,7 +25,7 @@ public final class Batched<K, V, T> implements RedisCommand<K, V, T>, Waited {
 
     static {
         try {
-            COMPLETED = MethodHandles.lookup().findVarHandle(Batched.class, "told", boolean.class);
+            COMPLETED = MethodHandles.lookup().findVarHandle(Batched.class, "notified", boolean.class);
         } catch (ReflectiveOperationException e) {
             throw new ExceptionInInitializerError(e);
         }
@@ -34,7 +34,7 @@ public final class Batched<K, V, T> implements RedisCommand<K, V, T>, Waited {
     private final RedisCommand<K, V, T> command;
     private final Runnable onCompleted;
     /** Whether the command has completed. */
-    private volatile boolean told;
+    private volatile boolean notified;
 
     private volatile boolean cancelled;
     private volatile @Nullable Throwable failure;
@@ -58,7 +58,7 @@ public final class Batched<K, V, T> implements RedisCommand<K, V, T>, Waited {
 
     @Override
     public boolean completeExceptionally(Throwable cause) {
-        if (told) {
+        if (notified) {
             return false;
         }
         failure = cause;
@@ -81,7 +81,7 @@ public final class Batched<K, V, T> implements RedisCommand<K, V, T>, Waited {
 
     @Override
     public boolean isDone() {
-        return told;
+        return notified;
     }
 
     @Override

@@ -80,20 +80,20 @@ class CommandAdapterTest {
     @ParameterizedTest
     @CsvSource(delimiter = '>', textBlock = """
             HSETEX k KEEPTTL FIELDS 1 f v               > HSET k f v
-            HPERSIST k FIELDS 1 f                       > Nothing
+            HPERSIST k FIELDS 1 f                       > NoOp
             SADDEX k MXX KEEPTTL MEMBERS 2 m n          > SADD k m n
-            SPERSIST k MEMBERS 1 m                      > Nothing
-            BITCONVERT k                                > Nothing
+            SPERSIST k MEMBERS 1 m                      > NoOp
+            BITCONVERT k                                > NoOp
             BITROAROP AND {k}d {k}a {k}b                > BITOP AND {k}d {k}a {k}b
             BITROAROP AND d a b                         > Computation
             ZMOVE {k}a {k}b BYSCORE 0 1                 > Unknown
             XADD k KEEPREF MAXLEN = 5 1-1 KEEPREF v     > XADD k MAXLEN = 5 1-1 KEEPREF v
-            XCFGSET k IDMP-DURATION 5                   > Nothing
+            XCFGSET k IDMP-DURATION 5                   > NoOp
             XTRIM k MAXLEN = 5 KEEPREF                  > XTRIM k MAXLEN = 5
             XSETID k 1-1 ENTRIESADDED 1 MAXDELETEDID 0  > XSETID k 1-1
             XGROUP CREATE k g 0 ENTRIESREAD 1 MKSTREAM  > XGROUP CREATE k g 0 MKSTREAM
             XGROUP SETID k g 1-1 ENTRIESREAD 1          > XGROUP SETID k g 1-1
-            FUNCTION RESTORE 0123456789 REPLACE         > Nothing
+            FUNCTION RESTORE 0123456789 REPLACE         > NoOp
             """)
     void redis62GetsOlderWordsWhereNothingIsLost(String command, String effect) {
         assertThat(decide(target(SINCE_7_4, 9, Set.of()), command)).isEqualTo(effect);
@@ -103,12 +103,12 @@ class CommandAdapterTest {
     @ParameterizedTest
     @CsvSource(delimiter = '>', textBlock = """
             HSETEX k PXAT 7 FIELDS 1 f v  > a hash   > field-expiry     > HSET k f v
-            HPEXPIREAT k 7 FIELDS 1 f     > a hash   > field-expiry     > Nothing
+            HPEXPIREAT k 7 FIELDS 1 f     > a hash   > field-expiry     > NoOp
             SADDEX k PXAT 7 MEMBERS 1 m   > a set    > member-expiry    > SADD k m
-            SPEXPIREAT k 7 MEMBERS 1 m    > a set    > member-expiry    > Nothing
+            SPEXPIREAT k 7 MEMBERS 1 m    > a set    > member-expiry    > NoOp
             XADD k IDMP p i 1-1 f v       > a stream > duplicate-ids    > XADD k 1-1 f v
             XADD k IDMPAUTO p 1-1 f v     > a stream > duplicate-ids    > XADD k 1-1 f v
-            XIDMPRECORD k p i 1-1         > a stream > duplicate-ids    > Nothing
+            XIDMPRECORD k p i 1-1         > a stream > duplicate-ids    > NoOp
             XNACK k g FAIL IDS 1 1-1      > a stream > released-entries > Unknown
             """)
     void aLossNeedsItsWordAndIsToldOnce(String command, String type, String word, String effect) {
@@ -139,7 +139,7 @@ class CommandAdapterTest {
     @Test
     void aBlessingIsLeftOutWithAWarning() {
         assertThat(decide(target(SINCE_7_4, 10, Set.of()), "BLESS SET k NO-EVICT"))
-                .isEqualTo("Nothing");
+                .isEqualTo("NoOp");
         assertThat(warnings).singleElement().asString().contains("BLESS", "evict");
     }
 

@@ -132,15 +132,15 @@ class EffectDecisionTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '>', textBlock = """
-            PING                                        > Nothing
-            REPLCONF GETACK *                           > Nothing
-            OPINFO 1                                    > Nothing
-            SCRIPT LOAD x                               > Nothing
+            PING                                        > NoOp
+            REPLCONF GETACK *                           > NoOp
+            OPINFO 1                                    > NoOp
+            SCRIPT LOAD x                               > NoOp
             MULTI                                       > Framing
             EXEC                                        > Framing
             SELECT 3                                    > Framing
-            PUBLISH c m                                 > Nothing
-            SPUBLISH c m                                > Nothing
+            PUBLISH c m                                 > NoOp
+            SPUBLISH c m                                > NoOp
             FLUSHALL ASYNC                              > flush all
             FLUSHDB                                     > flush database
             SFLUSH 0 5 7 7 SYNC                         > flush 0-5 7-7

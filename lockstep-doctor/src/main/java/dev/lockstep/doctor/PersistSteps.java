@@ -7,7 +7,7 @@ import dev.lockstep.topology.ShellText;
  * out, for the operator to decide: whether the server starts afterwards depends on its command line and included files, which no query
  * reveals.
  */
-final class Keeping {
+final class PersistSteps {
 
     private static final String STEP_PREFIX = "A restart undoes what you change at ";
     private static final String REWRITE = "CONFIG REWRITE";
@@ -15,7 +15,7 @@ final class Keeping {
     /** The instructions for one server. {@code waitsForAof}: its append-only file must be complete before its configuration is saved. */
     record PersistStep(Location server, boolean waitsForAof, String text) {}
 
-    private Keeping() {}
+    private PersistSteps() {}
 
     /**
      * The step's text for this server.
