@@ -24,6 +24,9 @@ final class ConvergencePolicy {
 
     private static final int MAX_ROUNDS_WITHOUT_PROGRESS = 5;
 
+    /** Rounds with a far server take seconds and vary, so waiting for five in a row without progress could take minutes. */
+    private static final Duration MAX_TIME_WITHOUT_PROGRESS = Duration.ofSeconds(5);
+
     enum Next {
         ANOTHER_ROUND,
         PAUSE,
@@ -33,6 +36,7 @@ final class ConvergencePolicy {
     private Duration maxRound = MAX_ROUND;
     private long shortestRoundNanos = Long.MAX_VALUE;
     private int roundsWithoutProgress;
+    private long nanosWithoutProgress;
 
     /**
      * Decides the next step. A very short round allows the pause at once. Otherwise rounds continue until they stop getting 10% shorter;
@@ -46,8 +50,10 @@ final class ConvergencePolicy {
         Duration shortEnough = SHORT_ROUND.plusMillis(MIN_ROUND_TRIPS * roundTripTime.millis());
         boolean progress = roundNanos < shortestRoundNanos - shortestRoundNanos / 10;
         roundsWithoutProgress = progress ? 0 : roundsWithoutProgress + 1;
+        nanosWithoutProgress = progress ? 0 : nanosWithoutProgress + roundNanos;
         shortestRoundNanos = Math.min(shortestRoundNanos, roundNanos);
-        if (roundNanos <= (mostlyLargeKeys ? maxRound : shortEnough).toNanos()) {
+        boolean moreRoundsAreCostly = mostlyLargeKeys || nanosWithoutProgress >= MAX_TIME_WITHOUT_PROGRESS.toNanos();
+        if (roundNanos <= (moreRoundsAreCostly ? maxRound : shortEnough).toNanos()) {
             return Next.PAUSE;
         }
         if (roundsWithoutProgress < MAX_ROUNDS_WITHOUT_PROGRESS) {

@@ -30,7 +30,7 @@ class ConvergencePolicyTest {
     @ParameterizedTest(name = "{0}")
     @CsvSource(delimiter = '|', textBlock = """
             only round trips are left           | 3000 700                            | PAUSE
-            a large set takes many round trips  | 4500 4400 4600 4500 4500 4400       | PAUSE
+            a large set takes many round trips  | 4500 4400 4600                      | PAUSE
             keys change faster than they are read | 7000 7500 8000 8500 9000 9500     | GIVE_UP
             """)
     void allowsForTheRoundTripsToAFarServer(String what, String millis, ConvergencePolicy.Next expected) {
