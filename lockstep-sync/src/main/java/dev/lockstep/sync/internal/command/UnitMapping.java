@@ -65,7 +65,10 @@ public final class UnitMapping {
         int destinationDatabase = EffectDecision.destinationDatabaseOf(command, args);
         for (int index : keyIndexes) {
             // Only the second key of COPY is in the destination database.
-            int keyDatabase = destinationDatabase >= 0 && index == 2 ? destinationDatabase : database;
+            // MOVE has one name for both databases, which must stay selected if only the destination is.
+            boolean isDestination =
+                    index == 2 || (command == ReplicatedCommand.MOVE && !selection.hasSourceDatabase(database));
+            int keyDatabase = destinationDatabase >= 0 && isDestination ? destinationDatabase : database;
             mapped[index] = selection
                     .toTargetKey(DatabaseKey.of(keyDatabase, args.bytes(index)))
                     .bytes();
