@@ -12,6 +12,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -334,7 +335,7 @@ final class SideReader {
         private void onPart(@Nullable ByteBuffer text, int depth, int index) {
             long number = Long.parseLong(ReadConnection.text(text));
             // TIME returns seconds, then microseconds.
-            millis = index == 0 ? number * MICROS_PER_MILLI : millis + number / MICROS_PER_MILLI;
+            millis = index == 0 ? TimeUnit.SECONDS.toMillis(number) : millis + number / MICROS_PER_MILLI;
         }
     }
 }

@@ -119,7 +119,7 @@ public final class DryRun {
             }
         }
         // In bytes per second; -1 (not measured) for a key-by-key copy, which uses no replication backlog.
-        long writeRate = method.isKeywise() ? -1 : measureWriteRate(primaries, sources);
+        long writeRate = method.isKeywise() ? -1 : measureWriteRate(primaries);
         List<Finding> findings = new ArrayList<>(PreflightChecks.all(
                 new DeploymentFacts(sources, targets, target.isSharded(), storedCopy, leaseHolder, writeRate),
                 options.selection,
@@ -236,8 +236,8 @@ public final class DryRun {
     }
 
     /** The bytes that the source writes per second. A primary without a backlog does not count them, so its network input stands in. */
-    private long measureWriteRate(List<NodeAddress> primaries, List<ServerFacts> before)
-            throws RetryLaterException, InterruptedException {
+    private long measureWriteRate(List<NodeAddress> primaries) throws RetryLaterException, InterruptedException {
+        List<ServerFacts> before = source.queryEach(primaries, Readiness::readFacts);
         Thread.sleep(WRITE_RATE_SAMPLE_MILLIS);
         List<ServerFacts> after = source.queryEach(primaries, Readiness::readFacts);
         long writeRate = 0;
