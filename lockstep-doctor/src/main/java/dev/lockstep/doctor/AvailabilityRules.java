@@ -198,7 +198,7 @@ final class AvailabilityRules {
         facts.servers().forEach(server -> {
             long maxClients = server.settings().number("maxclients", Long.MAX_VALUE);
             long connected = server.info().number("connected_clients", 0);
-            if (connected >= maxClients / 10 * 9) {
+            if (connected >= maxClients - maxClients / 10) {
                 reporter.warn(
                         server.where(),
                         server.where() + " is nearly out of connections: " + connected + " of " + maxClients

@@ -37,7 +37,8 @@ public record BackupReport(
             "backup-damaged",
             "backup-in-future",
             "backup-upload-behind",
-            "backup-stale");
+            "backup-stale",
+            "no-backup");
 
     /** How far in the future a backup's time may lie before it is reported. */
     private static final Duration MAX_CLOCK_SKEW = Duration.ofMinutes(5);
