@@ -119,6 +119,9 @@ public final class FailoverDelay {
         for (Thread thread : threads) {
             thread.join();
         }
+        if (successAtNanos.get() == 0) {
+            throw new IllegalStateException("No call succeeded after the failover");
+        }
         delaysMicros.add((successAtNanos.get() - writableAtNanos.get()) / 1000);
         outagesMillis.add((successAtNanos.get() - killedAtNanos) / 1_000_000);
         System.err.printf(

@@ -59,6 +59,7 @@ public final class KeyByKey {
                         source.primary().command("ACL", "SETUSER", "default", mode.aclRule());
                         return round(source, target, options);
                     });
+            results.write();
             return results;
         }
     }

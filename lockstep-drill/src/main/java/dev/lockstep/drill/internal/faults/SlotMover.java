@@ -63,7 +63,7 @@ public final class SlotMover {
     /** Moves the slots, and returns when all have arrived. */
     void run() {
         List<Integer> slots = move.slots().stream().sorted().toList();
-        for (int attempt = 1; ; attempt++) {
+        for (int attempt = 1; !Thread.currentThread().isInterrupted(); attempt++) {
             try {
                 LocalServer from = context.primary(move.fromShard());
                 LocalServer to = context.primary(move.toShard());
