@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The immutable state machine that invalidates cache entries before a transaction commits. {@link #nextStep} says what to do, and
- * {@link Invalidator} does the I/O. Nothing remains to do after a commit, a rollback or a crash at any point: the database releases the
+ * {@code Invalidator} does the I/O. Nothing remains to do after a commit, a rollback or a crash at any point: the database releases the
  * locks.
  *
  * <p>A reader caches a value only if it first set a <em>claim</em> (a placeholder) at the key, and then found the key's lock free. It

@@ -17,7 +17,7 @@ public enum OpenGate implements Gate {
 
     /**
      * All slots have the constant epoch ID "soon", so entries stay valid across failovers. NO_LEGACY_PROCESSES allows caching keys that
-     * Lockstep's first release names differently; {@link LegacyKeyGuard} detects that release's deletions instead.
+     * Lockstep's first release names differently; {@code LegacyKeyGuard} detects that release's deletions instead.
      */
     private static final GateState STATE = new GateState(
             List.of(new GateState.SlotEpoch(0, "soon", ANY_REPLICATION_ID)), List.of(NearLease.NO_LEGACY_PROCESSES));

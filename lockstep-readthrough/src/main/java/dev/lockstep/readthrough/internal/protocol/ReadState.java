@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The immutable state machine of one cache read. {@link #nextStep} says what to do, and the {@code after...} methods take the result.
- * {@link ReadExecutor} does the I/O.
+ * {@code ReadExecutor} does the I/O.
  *
  * <p><b>Why a slow load cannot store a stale value.</b> A reader (1) sets a <em>claim</em>, a unique placeholder, at the key, (2) checks
  * that no writer holds the key's database lock, (3) loads, and (4) replaces its claim with the value by compare-and-set. A writer takes the

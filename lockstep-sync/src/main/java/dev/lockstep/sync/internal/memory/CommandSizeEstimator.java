@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Simulates how AOF commands change the memory used by their keys, to predict whether a load fits into the target. Each key's size has a
- * lower bound, plus "uncertain" bytes that it may or may not use. Commands must be in {@link CanonicalForm}, which for example has only
+ * lower bound, plus "uncertain" bytes that it may or may not use. Commands must be in {@code CanonicalForm}, which for example has only
  * absolute expiry times. Needs no server. Confined to one thread.
  */
 final class CommandSizeEstimator {

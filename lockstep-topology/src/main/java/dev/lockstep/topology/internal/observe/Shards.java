@@ -13,7 +13,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks all shards of a deployment for the {@link TopologyWatcher}: {@link SingleShard} for Sentinel and standalone, {@link ClusterShards}
+ * Tracks all shards of a deployment for the {@code TopologyWatcher}: {@link SingleShard} for Sentinel and standalone, {@link ClusterShards}
  * for Redis Cluster. Confined to the watcher's thread; never blocks.
  */
 sealed interface Shards permits SingleShard, ClusterShards {

@@ -10,7 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A {@link Topology} without its offsets. Two of these are compared to detect a change that needs a new topology version. */
+/** A {@code Topology} without its offsets. Two of these are compared to detect a change that needs a new topology version. */
 public record TopologyStructure(List<Ownership> shards, List<NodeEntry> nodes) {
 
     /** What one shard owns. */

@@ -11,7 +11,7 @@ import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The low-cost polling schedule of a {@link TopologyMonitor}. All polls are aligned in time. A short cycle only sends them, and then one
+ * The low-cost polling schedule of a {@code TopologyMonitor}. All polls are aligned in time. A short cycle only sends them, and then one
  * full cycle evaluates the replies and publishes the topology.
  *
  * <p>In a Redis Cluster it reads one node's slot map per second, in rotation, and all maps after a change. Every map lists every node, so

@@ -11,7 +11,7 @@ import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Determines how often a {@link TopologyWatcher} polls the servers, and what it fetches. The watcher works in cycles (poll, decide,
+ * Determines how often a {@code TopologyWatcher} polls the servers, and what it fetches. The watcher works in cycles (poll, decide,
  * publish), with one probe per server. Confined to the watcher's thread, unless noted.
  */
 public interface PollSchedule {

@@ -10,7 +10,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A snapshot of everything that {@link Watch} monitors, with the least healthy entries first. It is the JSON of the state endpoint, and the
+ * A snapshot of everything that {@code Watch} monitors, with the least healthy entries first. It is the JSON of the state endpoint, and the
  * source of the web page and the metrics; docs/json.md explains the fields.
  *
  * @param health {@code ok}, {@code warn} or {@code error}

@@ -12,7 +12,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Monitors one backup by reading its folder periodically in the background, one read at a time. Confined to the thread of {@link Watch}.
+ * Monitors one backup by reading its folder periodically in the background, one read at a time. Confined to the thread of {@code Watch}.
  */
 public final class BackupMonitor {
 

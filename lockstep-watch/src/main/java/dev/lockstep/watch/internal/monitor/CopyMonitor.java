@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 
 /**
- * Monitors one copy (a running {@code lockstep sync} job) by polling the {@link CopyServer} of each of its processes ("members"), one round
+ * Monitors one copy (a running {@code lockstep sync} job) by polling the {@code CopyServer} of each of its processes ("members"), one round
  * at a time.
  */
 public final class CopyMonitor {

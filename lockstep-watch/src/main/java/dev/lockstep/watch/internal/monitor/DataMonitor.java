@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Monitors the data of one deployment: turns INFO samples of its primaries into statistics and data-loss events, and lists the shards that
- * cannot be checked for losses. Confined to the thread of {@link Watch}.
+ * cannot be checked for losses. Confined to the thread of {@code Watch}.
  */
 final class DataMonitor {
 

@@ -13,7 +13,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.Supplier;
 
-/** Passes samples of the primaries' key counts from the topology thread to the thread of {@link Watch}. Thread-safe. */
+/** Passes samples of the primaries' key counts from the topology thread to the thread of {@code Watch}. Thread-safe. */
 public final class DataSampleBuffer implements DataListener {
 
     private static final int MAX_SAMPLES_PER_NODE = 8;

@@ -46,7 +46,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Monitors one Redis deployment: turns each topology update into node states, lag measurements and events, records them in its
  * {@link History}, and merges its own findings with those of the periodic doctor checks. A "hidden" replica is one that is visible only in
- * its primary's INFO. Confined to the thread of {@link Watch}.
+ * its primary's INFO. Confined to the thread of {@code Watch}.
  */
 public final class DeploymentMonitor {
 

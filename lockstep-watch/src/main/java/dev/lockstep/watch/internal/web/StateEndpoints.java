@@ -12,7 +12,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The HTTP endpoints of {@link Watch}: web page, JSON API, metrics and health checks, all served from the latest published state.
+ * The HTTP endpoints of {@code Watch}: web page, JSON API, metrics and health checks, all served from the latest published state.
  * Thread-safe.
  */
 public final class StateEndpoints {
