@@ -24,12 +24,12 @@ class LettuceRemovalsTest {
 
     /** Each of Lettuce's members stands in one class. Replace a call once the oldest supported Lettuce has the replacement. */
     private static final String CALLS = """
-            Builder.withAuthentication in topology.Credentials
-            RedisCredentialsProvider.credentials in topology.Credentials
-            RedisCredentialsProvider.resolveCredentials in topology.Credentials
-            RedisCredentialsProvider.supportsStreaming in topology.Credentials
-            RedisURI.getCredentialsProvider in topology.Credentials
-            RedisURI.setCredentialsProvider in topology.Credentials
+            Builder.withAuthentication in topology.internal.config.Credentials
+            RedisCredentialsProvider.credentials in topology.internal.config.Credentials
+            RedisCredentialsProvider.resolveCredentials in topology.internal.config.Credentials
+            RedisCredentialsProvider.supportsStreaming in topology.internal.config.Credentials
+            RedisURI.getCredentialsProvider in topology.internal.config.Credentials
+            RedisURI.setCredentialsProvider in topology.internal.config.Credentials
             StatefulRedisConnection.reactive in spring.ReactiveCalls
             """;
 
