@@ -34,7 +34,7 @@ public final class BackupCost {
             new ResultTable.Column("Lockstep's CPU, s", 2, false),
             new ResultTable.Column("Lockstep's peak memory, MB", 0, false));
 
-    /** What runs beside the writes of a round. */
+    /** The kind of backup that runs during a round's writes. */
     private enum BackupMethod {
         LOCKSTEP("Lockstep"),
         BGSAVE("BGSAVE at the primary"),
@@ -72,6 +72,7 @@ public final class BackupCost {
                         .start();
                 Jedis jedis = Servers.jedis(source.primary());
                 MixedWrites writes = new MixedWrites(source.primary().port(), 20_000)) {
+            // This data set is three quarters strings and one quarter small collections.
             CopyData.TOGETHER.fill(jedis, options.number("--keys"));
             jedis.waitReplicas(1, 0);
             Results results = new Results(
@@ -105,6 +106,7 @@ public final class BackupCost {
         if (method == BackupMethod.LOCKSTEP) {
             try (BackupProcess backup = BackupProcess.backUp(primary.port(), folder, options.number("--heap"))) {
                 rate = write();
+                // Waits until the backup has all writes so far.
                 backup.awaitRestorePoint();
                 backupCost = backup.finish().cost();
             }

@@ -15,8 +15,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class CallingThread implements Runnable {
 
+    /** The Redis client under benchmark. */
     private final Contender contender;
+    /** The load: {@code window} is the number of calls in flight per thread, and {@code keys} the number of keys per call. */
     private final LoadShape shape;
+
     private final BooleanSupplier running;
     private final AtomicReference<@Nullable Throwable> failure;
     private final AtomicLong completedCalls = new AtomicLong(); // written by one thread at a time

@@ -17,7 +17,8 @@ import java.util.Map;
 import redis.clients.jedis.Jedis;
 
 /**
- * Benchmarks the cost per write of {@code lockstep sync}, and how it scales with shards and keys. Prints a Markdown table for each part.
+ * Benchmarks the cost per write of {@code lockstep sync}, which continuously copies one Redis deployment to another, and how it scales with
+ * shards and keys. Prints a Markdown table for each of five measurements, which {@code --part} selects.
  */
 public final class CopyScale {
 
@@ -45,7 +46,7 @@ public final class CopyScale {
         final SetLoad load;
         private final List<AutoCloseable> opened = new ArrayList<>();
 
-        /** A side with one shard is a single server. */
+        /** Starts the servers and the copier. A shard count of 1 means a standalone server. */
         Copy(int sourceShards, int targetShards, int pipeline, String jvmOptions)
                 throws IOException, InterruptedException {
             try {
@@ -165,7 +166,7 @@ public final class CopyScale {
         return String.format(Locale.ROOT, format, values);
     }
 
-    /** Both figures of a round come from the same writes. */
+    /** Compares the CPU time per write of the copier and of the target server, for the same writes. */
     private void measureCostPerWrite() throws IOException, InterruptedException {
         int writes = scaled(2_000_000);
         List<double[]> copier = new ArrayList<>();
@@ -206,6 +207,7 @@ public final class CopyScale {
         copy.write(scaled(20 * RATE), RATE);
     }
 
+    /** Measures the busiest threads' shares of the copier's CPU time, which show whether one thread is a bottleneck. */
     private void measureThreadShares() throws IOException, InterruptedException {
         List<double[]> rounds = new ArrayList<>();
         try (Copy copy = new Copy(scaled(12), scaled(3), PIPELINE, " -XX:ActiveProcessorCount=8")) {

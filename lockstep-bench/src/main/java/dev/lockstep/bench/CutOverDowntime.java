@@ -141,6 +141,7 @@ public final class CutOverDowntime {
         }
         application.close();
         try (Sync sync = settings.writesStopped(true).start()) {
+            // liveProof() supplies the check that source and target are equal.
             return verifyAndGetDowntimeSeconds(
                     sync.cutOver(Duration.ZERO, Verify.between(from, to).liveProof(result -> {}), line -> {}),
                     application);
@@ -153,6 +154,7 @@ public final class CutOverDowntime {
         }
     }
 
+    /** Returns the time since the application's last write. Fails unless the counter that the load increments is equal on both sides. */
     private double verifyAndGetDowntimeSeconds(CutOver result, Application application) {
         double seconds = (System.nanoTime() - application.lastWriteAtNanos) / 1e9;
         Object lastWrite = source.primary().command("GET", MixedWrites.MARKER_KEY);

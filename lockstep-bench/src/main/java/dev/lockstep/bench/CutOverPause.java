@@ -56,6 +56,7 @@ public final class CutOverPause {
 
     static void run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         Options options = Options.parse(CutOverPause.class, OPTIONS, arguments);
+        // Servers(shards, replicas): 0 and 0 give one standalone server.
         try (LocalDeployment source = new Servers(0, 0).start();
                 LocalDeployment target = new Servers(options.number("--shards"), 0).start()) {
             source.primary().command("CONFIG", "SET", "repl-diskless-sync-delay", "0");
@@ -71,7 +72,7 @@ public final class CutOverPause {
         }
     }
 
-    /** Replaces all data by so many strings. */
+    /** Replaces all data with the given number of string keys. */
     static void fill(LocalDeployment source, int keys) {
         source.primary().command("FLUSHALL");
         for (int first = 1; first <= keys; first += 50_000) {
@@ -114,8 +115,9 @@ public final class CutOverPause {
         try (Sync sync = Sync.from(from).to(to).spool(spool).start()) {
             List<VerifyResult> results = new ArrayList<>();
             Proof live = Verify.between(from, to).liveProof(results::add);
-            // A Proof is the check that both sides are equal. cutOver runs a liveProof incrementally. The lambda hides
-            // that type, which forces a full comparison during the pause.
+            // A Proof is the check that both sides are equal. cutOver() recognizes the object from liveProof(), and
+            // compares incrementally. Wrapping it in a lambda prevents that, and so forces a full comparison during
+            // the pause.
             CutOver result = sync.cutOver(Duration.ofSeconds(10), incremental ? live : () -> live.holds(), line -> {});
             if (!result.done()) {
                 throw new IllegalStateException("The cut-over was called off: " + results);

@@ -71,6 +71,7 @@ public final class DatabaseCosts {
                 Products products = new Products(MAX_CALLERS);
                 Lockstep lockstep = Lockstep.connect(redis.uri());
                 StatefulRedisConnection<String, String> lettuce = client.connect(RedisURI.create(redis.uri()))) {
+            // Creates the database objects that Lockstep's caches need.
             products.run(CachedDatabase.migration(products.pool()));
             try (CachedDatabase database = CachedDatabase.of(lockstep, products.pool())) {
                 Results results = new Results(
@@ -90,7 +91,8 @@ public final class DatabaseCosts {
                         ProductCache.cacheAside("Lettuce", lettuce.sync(), lettuce.async(), products));
                 DatabaseCosts costs = new DatabaseCosts(redis.primary(), products, options);
                 costs.compare(caches, results);
-                // last, since the requests of the database log reader would count for the others
+                // This load runs last, since the log reader's background requests would distort the counts of the
+                // other loads.
                 if (costs.isChosen(LOG_FOLLOWER_LOAD_NUMBER)) {
                     costs.compareHits(List.of(ProductCache.followed(database, products), caches.get(0)), results);
                 }

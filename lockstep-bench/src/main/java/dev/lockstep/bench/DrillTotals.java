@@ -125,7 +125,7 @@ public final class DrillTotals {
         row("Transactions refused after the 2 s", lockstepCaches, "transactionsRefused");
     }
 
-    /** {@link Long#MAX_VALUE} if the drill ended first. */
+    /** How long the cache's writers took to recover from the fault; {@code Long.MAX_VALUE} if the drill ended first. */
     private static long recoveryMillis(JsonNode fault, String cache) {
         long recoveryMillis = fault.required("backMillis").required(cache).asLong();
         return recoveryMillis < 0 ? Long.MAX_VALUE : recoveryMillis;
@@ -148,6 +148,7 @@ public final class DrillTotals {
                 .orElse("-");
     }
 
+    /** The median hit rate in percent. {@code calmHits} is a drill's hit rate outside faults. */
     private static String hitRate(List<JsonNode> results) {
         List<Double> rates = results.stream()
                 .map(cache -> cache.required("calmHits").asDouble())

@@ -43,7 +43,11 @@ public final class FollowSpeed {
             new ResultTable.Column("99%, ms", 1, true),
             new ResultTable.Column("rows/s", 0, true));
 
-    /** @param program a class or a source file, which gets the addresses of the database and of Redis, and the setting */
+    /**
+     * A program under benchmark, which reads the database log and deletes the keys of changed rows.
+     *
+     * @param program a main class or a source file. Its arguments are the database URL, the Redis URI and {@code setting}
+     */
     private record Deleter(String name, String program, String setting) {}
 
     /** An application process that only reads the database log and invalidates keys. */
@@ -115,6 +119,7 @@ public final class FollowSpeed {
     }
 
     private double[] runRound(Deleter deleter) throws InterruptedException {
+        // Drops the PostgreSQL replication slots that the previous round has left.
         await(table::dropSlots);
         redis.flushall();
         LocalProcess process = LocalProcess.start(folder -> List.of(

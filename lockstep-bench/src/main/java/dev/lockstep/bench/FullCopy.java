@@ -93,7 +93,7 @@ public final class FullCopy {
         };
     }
 
-    /** Empties the target, copies, and fails unless the target then has so many keys. */
+    /** Empties the target, copies, and fails unless the target then has the expected number of keys. */
     static CopyMethod.Cost copy(CopyMethod method, int keys, LocalServer source, LocalServer target)
             throws InterruptedException, IOException {
         flush(target);

@@ -70,6 +70,7 @@ public final class KeyByKeyLatency {
     }
 
     private Results measure(PrintStream out) throws InterruptedException, IOException {
+        // Denying PSYNC makes sync copy key by key.
         source.primary().command("ACL", "SETUSER", "default", "-psync");
         try (Jedis jedis = Servers.jedis(source.primary())) {
             SampleLoad.first().forEach(command -> send(jedis, command));

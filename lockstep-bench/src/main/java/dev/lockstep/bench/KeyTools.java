@@ -10,8 +10,8 @@ import java.util.Objects;
 import redis.clients.jedis.Jedis;
 
 /**
- * Benchmarks {@code lockstep sync} in key-by-key mode and {@code lockstep verify} against a minimal SCAN and DUMP program. Prints Markdown
- * tables.
+ * Benchmarks {@code lockstep sync} in key-by-key mode (copying with DUMP instead of PSYNC) and {@code lockstep verify} (comparing two
+ * deployments) against a minimal SCAN and DUMP program. Prints Markdown tables.
  */
 public final class KeyTools {
 
@@ -66,6 +66,7 @@ public final class KeyTools {
         Options options = Options.parse(KeyTools.class, OPTIONS, arguments);
         int keys = options.number("--keys");
         SyncProcess.prepare();
+        // One standalone server: no shards, no replicas.
         Servers servers = new Servers(0, 0);
         try (LocalDeployment source = servers.start();
                 LocalDeployment target = servers.start();

@@ -30,7 +30,7 @@ final class MixedWrites implements AutoCloseable {
     private final ByteArrayOutputStream batch = new ByteArrayOutputStream(1 << 16);
     private long writes;
 
-    /** @param keys how many keys of each of its six kinds it writes */
+    /** @param keys the number of distinct keys of each kind: strings, expiring strings, counters, hashes, lists and sorted sets */
     MixedWrites(int port, int keys) throws IOException {
         this.keys = keys;
         this.socket = new Socket(InetAddress.getLoopbackAddress(), port);
@@ -53,8 +53,10 @@ final class MixedWrites implements AutoCloseable {
     }
 
     /**
+     * Writes for the given duration.
+     *
      * @param rate writes per second
-     * @param onMarker runs just before each mark is sent, to record its time
+     * @param onMarker runs just before each increment of the marker key, to record its time
      * @return the number of writes
      */
     long run(int rate, long durationNanos, Runnable onMarker) throws IOException {

@@ -37,7 +37,7 @@ public final class NearCacheHits {
     private final String[] keys = new String[ENTRIES];
     private final Cache<String, String> bySize =
             Caffeine.newBuilder().maximumSize(2 * ENTRIES).build();
-    /** Bounded like the near cache, so a hit reads the clock. */
+    /** Has an expiry like the near cache, so that its hits also pay for reading the clock. */
     private final Cache<String, String> bySizeAndAge = Caffeine.newBuilder()
             .maximumSize(2 * ENTRIES)
             .expireAfterWrite(Duration.ofMinutes(10))

@@ -21,8 +21,8 @@ import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.UnifiedJedis;
 
 /**
- * The other clients on one deployment: Lettuce with one connection that all threads share, and Redisson and Jedis with their pools.
- * They use their defaults, except where this class changes them.
+ * The Redis clients that benchmarks compare with Lockstep (the "contenders"): Lettuce with one connection that all threads share, and
+ * Redisson and Jedis with their pools. They use their defaults, except where this class changes them.
  */
 final class OtherClients implements AutoCloseable {
 
@@ -62,7 +62,8 @@ final class OtherClients implements AutoCloseable {
     }
 
     /**
-     * Connects to a cluster. Lettuce's timeouts are on, which is its default elsewhere. Redisson reads from primaries like the rest.
+     * Connects to a cluster. For a fair comparison, Lettuce's command timeouts are enabled, as they are by default without a cluster, and
+     * Redisson reads from primaries like the other clients.
      */
     static OtherClients onCluster(LocalDeployment servers) {
         List<HostAndPort> nodes = servers.dataNodes().stream()

@@ -15,7 +15,10 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import javax.sql.DataSource;
 
-/** A table of prices on a server whose log can be followed: PostgreSQL, or the MySQL that {@code -Dlockstep.database-bin} names. */
+/**
+ * A benchmark's table of prices, on a local database server whose change log (WAL or binlog) can be read. The server is PostgreSQL, or the
+ * MySQL that {@code -Dlockstep.database-bin} names.
+ */
 final class PriceTable implements AutoCloseable {
 
     private final LocalDatabase server;
@@ -30,6 +33,7 @@ final class PriceTable implements AutoCloseable {
                 Statement statement = any.createStatement()) {
             statement.execute("create database shop");
         }
+        // migration() returns the SQL script that sets the database up for Lockstep's caches.
         for (String sql : CachedDatabase.migration(pool)
                 .replaceAll("(?m)^--.*$", "")
                 .strip()

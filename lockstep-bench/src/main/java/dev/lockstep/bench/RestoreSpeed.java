@@ -96,6 +96,7 @@ public final class RestoreSpeed {
                 MixedWrites mixed = new MixedWrites(source.primary().port(), 20_000)) {
             CopyData.TOGETHER.fill(jedis, keys);
             try (BackupProcess backup = BackupProcess.backUp(source.primary().port(), folder, heapMegabytes)) {
+                // awaitRestorePoint() waits until the backup has all writes so far.
                 backup.awaitRestorePoint();
                 mixed.run(RATE, TimeUnit.SECONDS.toNanos(writes) / RATE, () -> {});
                 backup.awaitRestorePoint();
@@ -106,6 +107,7 @@ public final class RestoreSpeed {
         }
     }
 
+    /** Stops the server, and replaces its AOF directory with files restored from the backup. */
     private void installFiles(LocalServer server) throws IOException, InterruptedException {
         Path directory = server.directory();
         server.kill();

@@ -26,7 +26,10 @@ public final class ServerLoad {
             new Options.Spec("--millis", "how long to count, in milliseconds", 5_000, 1),
             new Options.Spec("--shards", "shards of a cluster; 0 for a Sentinel group", 0, 0));
 
-    /** No failover begins within this time, so the clients search for a primary during the whole count. */
+    /**
+     * The failure detection timeout. It is long enough that no failover starts, so the clients search for a primary during the whole
+     * measurement.
+     */
     private static final Duration DOWN_AFTER = Duration.ofMinutes(2);
 
     private static final String KEY = "load";

@@ -31,7 +31,9 @@ final class SetLoad implements AutoCloseable {
     private record Shard(Socket socket, List<byte[]> pipelines, String markerKey) {}
 
     /**
-     * @param keys about how many different ones, in all slots
+     * Connects to each primary of the source, and encodes its commands.
+     *
+     * @param keys the approximate number of distinct keys across all shards
      * @param pipelineSize how many commands go to a shard together
      */
     SetLoad(LocalDeployment source, LocalDeployment target, int keys, int valueBytes, int pipelineSize)

@@ -117,6 +117,7 @@ public final class SpringOperations {
     private static LocalDeployment start(Target target, int shards) {
         LocalRedis plan = switch (target) {
             case LOCAL, DISTANT, TLS ->
+                // links() puts a proxy before the server, which distance() later uses to add latency.
                 LocalRedis.standalone().links(target == Target.DISTANT).tls(target == Target.TLS);
             case CLUSTER -> LocalRedis.cluster().replicas(0);
             // Startup waits half the node timeout for each replica, so the timeout is short at first.
@@ -166,6 +167,7 @@ public final class SpringOperations {
     /** Runs a workload in both applications for the given time each, so that the JIT compiler compiles Spring, Lettuce and Netty. */
     private static void warmUp(SpringWorkload row, List<SpringContender> sides, int seconds)
             throws IOException, InterruptedException {
+        // Alternates between the applications in rounds of 100 ms, all of them warm-up rounds.
         InterleavedRounds.run(sides.stream().map(row.setUp()).toList(), 10 * seconds, 0, operation ->
                 new double[] {microsPerOperation(operation, TimeUnit.MILLISECONDS.toNanos(100))});
     }

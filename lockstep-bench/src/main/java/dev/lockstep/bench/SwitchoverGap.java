@@ -52,6 +52,7 @@ public final class SwitchoverGap {
     public static void main(String[] args) throws InterruptedException {
         int switchovers = args.length == 0 ? 20 : Integer.parseInt(args[0]);
         boolean cluster = args.length > 1 && args[1].equals("cluster");
+        // quickDemotion() makes the sentinels turn a former primary into a replica sooner.
         LocalRedis plan = cluster
                 ? LocalRedis.cluster().shards(3).replicas(1)
                 : LocalRedis.sentinel().replicas(2).quickDemotion(true);

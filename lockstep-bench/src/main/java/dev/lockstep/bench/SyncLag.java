@@ -43,7 +43,12 @@ public final class SyncLag {
     private final MarkerTimes markers = new MarkerTimes();
     private final List<Follower> followers = new ArrayList<>();
 
-    /** A copy of the source, with the process ids of its server and of its copier. A replica has no copier: its id is 0. */
+    /**
+     * A server that receives the source's writes: the sync target or the native replica.
+     *
+     * @param monitor polls the marker key on this server, and records the lag of each value
+     * @param copierPid the process ID of {@code lockstep sync}; 0 for the native replica
+     */
     private record Follower(String name, LagMonitor monitor, long serverPid, long copierPid) {}
 
     private SyncLag(LocalDeployment source) throws IOException {

@@ -80,7 +80,7 @@ final class SyncProcess implements AutoCloseable {
         return named != null ? named : checkout().resolve("lockstep").toString();
     }
 
-    /** Lets the launcher build what it lacks, so that no round pays for that. */
+    /** Runs the launcher once so that it builds anything missing, which keeps the build time out of the measurements. */
     static void prepare() throws IOException, InterruptedException {
         new ProcessBuilder(launcher(), "--version")
                 .redirectOutput(ProcessBuilder.Redirect.DISCARD)
@@ -93,7 +93,7 @@ final class SyncProcess implements AutoCloseable {
         return process.pid();
     }
 
-    /** Waits for a new line of progress that shows so many shards as live. */
+    /** Waits until the process logs a new progress line in which at least {@code shards} shards are live. */
     void awaitLive(int shards) throws IOException, InterruptedException {
         int before = Files.readAllLines(log).size();
         while (Files.readAllLines(log).stream()
@@ -104,7 +104,7 @@ final class SyncProcess implements AutoCloseable {
         }
     }
 
-    /** Fails if it has ended, or has run for too long. */
+    /** Throws if the process has exited, or has exceeded the timeout. */
     void checkRunning() throws IOException {
         if (!process.isAlive() || System.nanoTime() - startedAtNanos > TIMEOUT_NANOS) {
             throw failure();
@@ -117,7 +117,7 @@ final class SyncProcess implements AutoCloseable {
                 "sync has not done its work: " + lines.subList(Math.max(0, lines.size() - 5), lines.size()));
     }
 
-    /** Waits until it has ended by itself. The seconds include the start and the end of the JVM. */
+    /** Waits until the process exits, and returns its cost. The elapsed time includes the JVM's startup and shutdown. */
     CopyMethod.Cost awaitEnd() throws IOException, InterruptedException {
         double maxCpuSeconds = 0;
         double peak = 0;
@@ -137,7 +137,7 @@ final class SyncProcess implements AutoCloseable {
         return Servers.cpuSeconds(pid());
     }
 
-    /** The most resident memory so far; 0 once it has ended. */
+    /** The process's peak resident memory so far; 0 once it has exited. */
     double peakMegabytes() {
         try {
             Matcher peak = PEAK.matcher(Files.readString(Path.of("/proc/" + pid() + "/status")));

@@ -12,11 +12,11 @@ import java.util.concurrent.CompletionStage;
 import redis.clients.jedis.Jedis;
 
 /**
- * A method of writing a value so that replicas hold it.
+ * One benchmarked way to write a value and wait until replicas have it: a durable Lockstep write, or SET and WAIT through Jedis or Lettuce.
  *
- * @param threads how many threads the writers share
- * @param write makes one write, which completes when the replicas hold it
- * @param closer closes its connections
+ * @param threads how many threads the concurrent writers share
+ * @param write makes one write, which completes when the replicas have it
+ * @param closer closes the connections
  */
 record WriteMethod(String name, int threads, Write write, Runnable closer) {
 

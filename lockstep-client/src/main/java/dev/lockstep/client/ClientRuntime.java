@@ -51,8 +51,11 @@ final class ClientRuntime {
 
     private static final long UNVERIFIED_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
+    /** Discovers and probes the servers, and publishes the result as a topology. */
     final TopologyWatcher watcher;
+    /** Holds the routing table ({@code core.routes}) and the timeouts of all pending calls ({@code core.deadlines}). */
     final ClientCore core;
+
     final PubSubConnections pubSubs;
 
     private final @Nullable NetworkThreads ownThreads;
@@ -106,10 +109,11 @@ final class ClientRuntime {
         watcher.addListener((before, after) -> onTopologyChanged(after));
         onTopologyChanged(watcher.current());
         useReplicasUntilPrimaryVerified();
-        // Commands for all shards wait for the discovery of the shards. This ends their wait if the discovery takes
-        // too long.
+        // Commands that go to every shard, such as DBSIZE, wait until the shards are discovered. This timer limits
+        // that wait.
         scheduler.schedule(DISCOVERY_TIMEOUT_NANOS, () -> core.routes.discovery.complete(false));
         scheduler.scheduleRepeating(TimeUnit.SECONDS.toNanos(1), this::tick);
+        // PreferenceCheck warns if the configured replica preference matches no replica.
         scheduler.scheduleRepeating(TimeUnit.SECONDS.toNanos(1), new PreferenceCheck(core.routes)::run);
         if (awaitPrimary) {
             awaitConnections(deployment.connectTimeout());

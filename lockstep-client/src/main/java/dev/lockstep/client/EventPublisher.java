@@ -27,7 +27,10 @@ final class EventPublisher implements Events {
     private final boolean hasLostWritesListener;
     private final Counters counters = new Counters();
 
-    /** Collects lost writes while a restart is being processed, so that one log line reports both. */
+    /**
+     * The lost writes of each shard whose primary has restarted. They are collected from {@code onRestartDetected} until
+     * {@code onFailover}, so that one log line reports both the restart and the loss.
+     */
     private final Map<String, List<LostWrites>> lossesByRestartingShard = new ConcurrentHashMap<>();
 
     EventPublisher(List<LockstepListener> listeners) {
@@ -90,7 +93,12 @@ final class EventPublisher implements Events {
         notifyListeners(listener -> listener.onFailover(failover));
     }
 
-    /** @param session null for the views without an explicit session */
+    /**
+     * Creates the callback that reports a session's rollbacks. The callback receives the shard, the lost replication position
+     * ({@code seen}) and the new primary's replication ID ({@code history}).
+     *
+     * @param session null for the views without an explicit session
+     */
     SessionFloors.RollbackListener rollbackListenerFor(@Nullable Session session) {
         return (shard, seen, history) -> {
             counters.rollbacks.increment();

@@ -108,7 +108,7 @@ public final class Lockstep implements AutoCloseable {
         session = new View<>(core, core.policy.withSessionReads(false), StringCodec.UTF8);
     }
 
-    /** The view that reads and writes on the primary. */
+    /** The view that reads and writes on the primary. A view offers the Redis commands with a fixed consistency, timeout and codec. */
     public View<String, String> primary() {
         return primary;
     }
@@ -134,7 +134,10 @@ public final class Lockstep implements AutoCloseable {
         return primaryPreferred;
     }
 
-    /** A separate session, which has seen nothing yet. */
+    /**
+     * Creates a separate session, which has seen nothing yet. A session remembers what it has read and written, so that a lagging replica
+     * does not give it older data. Its token passes that state to another session or process.
+     */
     public Session newSession() {
         return new Session(core, events, false);
     }
@@ -148,8 +151,8 @@ public final class Lockstep implements AutoCloseable {
     }
 
     /**
-     * A session that continues from the {@code token} of another session, of this or another process. If a failover has taken back
-     * something that the token covers, Lockstep reports that to the listeners at once.
+     * Creates a session that continues from the {@code token} of another session, of this or another process. If a failover has lost data
+     * that the other session had seen, Lockstep reports that to the listeners at once.
      */
     public Session newSession(SessionToken token) {
         Session continued = newSession();
@@ -310,8 +313,8 @@ public final class Lockstep implements AutoCloseable {
     }
 
     /**
-     * Ends all calls that are still open, then closes every connection. Before that, it waits up to two seconds until the replicas have
-     * the writes of views with {@link RepairPolicy#INVALIDATE}, since nobody would repair their loss afterwards.
+     * Fails all pending calls, then closes every connection. Before that, it waits up to two seconds until the replicas have the writes of
+     * views with {@link RepairPolicy#INVALIDATE}. If a later failover lost those writes, this client could no longer delete their keys.
      */
     @Override
     public void close() {
@@ -387,9 +390,10 @@ public final class Lockstep implements AutoCloseable {
         }
 
         /**
-         * How many threads may wait for one shard that has been unavailable for a second. The calls of further threads fail at once, with an
-         * exception that says whether they ran. Asynchronous calls count for their thread, unless it is an event loop. Reads that replicas
-         * answer do not count, and blocking commands count apart. Default: no limit.
+         * How many threads may wait for one shard that has been unavailable for a second. The calls of further threads fail at once, with
+         * an exception that says whether they ran. An asynchronous call counts as a wait of the thread that made it, unless that thread is
+         * an event loop. Reads that replicas answer do not count, and threads in blocking commands are counted separately. Default: no
+         * limit.
          */
         public Builder maxWaitingThreads(int max) {
             maxWaitingThreads = (int) atLeastOne("maxWaitingThreads", max);

@@ -31,13 +31,15 @@ public final class Tracked<V> {
 
     private final @Nullable V value;
 
-    // Copied from CacheValidity, which saves each hit a memory access. The period is the span of unbroken invalidation
-    // delivery in which the value was read; null for a placeholder.
+    // The span of unbroken invalidation delivery in which the value was read; null for a placeholder. This field and
+    // those below are copied from CacheValidity, which saves each hit a memory access.
     private final @Nullable TrackingPeriod period;
     /** What the view's session has seen of the shard; null if the view does not need session consistency. */
     private final CacheValidity.@Nullable SessionProgress sessionFloor;
 
+    /** The lease: for how long after the latest report was requested the value may be served. */
     private final long leaseNanos;
+
     private final long requestedAtNanos;
     private final long expiresAtNanos;
     private final int slot;
@@ -98,7 +100,8 @@ public final class Tracked<V> {
             latest = TrackingPeriod.Report.withoutPosition(requestedAtNanos, reportSequence);
         }
         // The checks, in order: expiry, lease, failover, slot migration, the view's session, and the additional
-        // session.
+        // session. If the last check passes, it also records that the additional session has seen the report's
+        // position.
         return nowNanos - expiresAtNanos < 0
                 && nowNanos - latest.requestedAtNanos() < leaseNanos
                 && Objects.equals(latest.lineage(), period.shard.lineage())

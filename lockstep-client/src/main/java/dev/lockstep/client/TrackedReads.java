@@ -54,7 +54,9 @@ public final class TrackedReads<K, V> implements AutoCloseable {
 
     private final boolean readsOwnWrites;
 
+    /** The lease: cached values are served only if their primary has answered a heartbeat within this time. */
     private final long leaseNanos;
+
     private final long maxAgeNanos;
     private final LongAdder shardInvalidations = new LongAdder();
     private final ConcurrentMap<Object, InFlightRead<V>> inFlightByKey = new ConcurrentHashMap<>();
@@ -230,7 +232,7 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         return core.deadlines.hasLimiter() ? join(afterOther, key, requestedAtNanos) : afterOther;
     }
 
-    /** Shares the result of a read that started after this call, and so is fresh enough, but enforces this call's own deadline. */
+    /** Waits for another read's result, but only until this caller's own deadline. A call that is never sent enforces that deadline. */
     private CompletionStage<@Nullable V> join(CompletionStage<@Nullable V> otherRead, K key, long requestedAtNanos) {
         AsyncCommand<K, ?, V> command = commandFactory.create(key);
         Call timeoutOnlyCall = newCall(command, requestedAtNanos);
@@ -284,7 +286,9 @@ public final class TrackedReads<K, V> implements AutoCloseable {
             return command.thenApply(commandFactory::toValue);
         }
         Object mapKey = toCopiedMapKey(key);
+        // An invalidation that arrives during the read removes the placeholder, and the result is then not cached.
         Tracked<V> placeholder = store.putPlaceholder(mapKey);
+        // The connection fills in this request's validity only if it will receive invalidations for the key.
         CacheFillRequest fill = new CacheFillRequest(leaseNanos, maxAgeNanos);
         call.cacheFill = fill;
         CompletionStage<@Nullable V> read = command.thenApply(commandFactory::toValue)

@@ -35,7 +35,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class View<K, V> {
 
+    /** The routing and timeout components that all views of the client share. */
     private final ClientCore core;
+
     private final CallPolicy policy;
     private final RedisCodec<K, V> codec;
     /** The Lettuce connection behind {@link #sync()} and {@link #async()}, created on first use. It has no socket of its own. */
@@ -114,7 +116,10 @@ public final class View<K, V> {
         return new View<>(core, policy.withDurability(durability.requirement), codec);
     }
 
-    /** The same view with another policy for acknowledged writes that a failover has lost. */
+    /**
+     * The same view with another policy for acknowledged writes that a failover has lost: ignore them, report them, or also delete their
+     * keys.
+     */
     public View<K, V> repairing(RepairPolicy choice) {
         return new View<>(core, policy.withRepair(choice), codec);
     }
@@ -122,6 +127,7 @@ public final class View<K, V> {
     /** The same view with another reaction when a failover has rolled back data that its session had seen. */
     public View<K, V> onRollback(OnRollback choice) {
         if (choice == OnRollback.FAIL) {
+            // Detecting a rollback requires the replication position of every reply.
             policy.floors().enablePositionTracking();
         }
         return new View<>(core, policy.withOnRollback(choice), codec);

@@ -93,6 +93,7 @@ public final class Witness<K, V> {
 
     private Call newCall(WitnessCommand<K, V, ?> command) {
         CommandTraits traits = CommandTraits.of(command);
+        // Commands that need a connection of their own, such as MULTI or SUBSCRIBE, are refused.
         RuntimeException refusal = CallDispatcher.refusal(command, traits);
         if (refusal != null) {
             throw refusal;

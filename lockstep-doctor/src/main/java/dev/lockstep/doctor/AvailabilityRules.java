@@ -17,13 +17,17 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Health check rules on whether the servers accept writes now, and on what may soon stop them. Each rule reads the collected server
- * replies, and reports findings as (location, observation, impact, fix). Commands in a fix are only printed.
+ * Health check rules on whether the servers accept writes now, and on what may soon stop them.
+ *
+ * <p>Each rule reads the collected server replies, and reports findings as (location, observation, impact, fix). {@code facts.trials()}
+ * holds the results of test connections and logins. Commands in a fix are only printed; risky ("opt-in") commands are printed commented
+ * out, after a caveat.
  */
 final class AvailabilityRules {
 
     private static final long MAX_CLOCK_SKEW_MILLIS = 2_000;
 
+    /** Each rule has a code, the queries that a server must have answered to be checked, and the check itself. */
     static final List<Rule> ALL = List.of(
             Rule.ofState("no-primary", Set.of(), AvailabilityRules::noPrimary),
             Rule.ofState("writes-refused", Set.of(INFO), AvailabilityRules::writesRefused),
@@ -98,6 +102,7 @@ final class AvailabilityRules {
         facts.shards().stream()
                 .flatMap(shard -> Stream.ofNullable(shard.primary()))
                 .forEach(primary -> {
+                    // No write is attempted: the refusals are derived from INFO and the settings.
                     for (WriteCheck.Refusal refusal : facts.writeCheck(primary).refusals()) {
                         reporter.error(
                                 primary.where(),
@@ -115,6 +120,8 @@ final class AvailabilityRules {
                     .filter(replica -> !replica.node().reachable())
                     .filter(replica -> facts.asHiddenReplica(shard, replica).isEmpty())
                     .forEach(replica -> {
+                        // If the primary lists the replica as in sync, the replica is running, and only this process
+                        // cannot reach it.
                         boolean inSync = shard.shard().hasInStep(replica.node());
                         reporter.warn(
                                 replica.where(),

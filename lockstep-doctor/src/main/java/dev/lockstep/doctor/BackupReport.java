@@ -174,6 +174,10 @@ public record BackupReport(
         return moment.isAfter(now.plus(MAX_CLOCK_SKEW));
     }
 
+    /**
+     * Whether the upload has been failing for longer than the tolerance, or trails the latest moment by more than its intended lag plus the
+     * tolerance.
+     */
     private static boolean isBehind(Upload upload, @Nullable Instant latest, Duration maxAge, Instant now) {
         Duration lag = Duration.ofSeconds(upload.lagSeconds);
         Duration tolerance = Collections.min(List.of(lag, maxAge));

@@ -14,8 +14,10 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Health check rules on whether a Redis Cluster serves all slots, and its nodes agree on their owners. Each rule reads the collected server
- * replies, and reports findings as (location, observation, impact, fix). Commands in a fix are only printed.
+ * Health check rules on whether a Redis Cluster serves all slots, and its nodes agree on their owners.
+ *
+ * <p>Each rule reads the collected server replies, and reports findings as (location, observation, impact, fix). Commands in a fix are only
+ * printed; risky ("opt-in") commands are printed commented out, after a caveat.
  */
 final class ClusterRules {
 
@@ -23,6 +25,7 @@ final class ClusterRules {
     private static final long MIN_NODE_TIMEOUT_MILLIS = 500;
     private static final long MAX_NODE_TIMEOUT_MILLIS = 60_000;
 
+    /** Each rule has a code, the queries that a server must have answered to be checked, and the check itself. */
     static final List<Rule> ALL = List.of(
             Rule.ofState("uncovered-slots", Set.of(), ClusterRules::uncoveredSlots),
             Rule.ofState("cluster-down", Set.of(CLUSTER_INFO), ClusterRules::clusterDown),

@@ -24,8 +24,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Health check rules on whether the servers match in their keys, and in what is not replicated (users, modules, settings), so that a
- * failover changes nothing for applications. Each rule reads the collected server replies, and reports findings as (location, observation,
- * impact, fix). Commands in a fix are only printed.
+ * failover changes nothing for applications.
+ *
+ * <p>Each rule reads the collected server replies, and reports findings as (location, observation, impact, fix). Commands in a fix are only
+ * printed; risky ("opt-in") commands are printed commented out, after a caveat. A "persist step" tells the user how to make a change
+ * survive a restart.
  */
 final class ConsistencyRules {
 
@@ -35,6 +38,7 @@ final class ConsistencyRules {
     /** A smaller difference may be normal churn between two replies. */
     private static final long MIN_MISSING_KEYS = 100;
 
+    /** Each rule has a code, the queries that a server must have answered to be checked, and the check itself. */
     static final List<Rule> ALL = List.of(
             Rule.ofConfig("replica-lacks-keys", Set.of(INFO), ConsistencyRules::replicaLacksKeys),
             Rule.ofConfig("passwords-differ", Set.of(SETTINGS), ConsistencyRules::passwords),
@@ -46,7 +50,10 @@ final class ConsistencyRules {
 
     private ConsistencyRules() {}
 
-    /** Each node may be the next primary, and must then accept the logins of all others. */
+    /**
+     * Reports nodes that rejected a test login ("trial") with another node's masteruser and masterauth. Any node may become the primary,
+     * and must then accept the logins of all others.
+     */
     private static void passwords(ObservedFacts facts, Reporter reporter) {
         for (ShardServers shard : facts.shards()) {
             Trials.Logins logins = facts.trials().logins().getOrDefault(shard.name(), Trials.Logins.FINE);
@@ -63,6 +70,8 @@ final class ConsistencyRules {
     }
 
     private static FixText loginFix(ShardServers shard, List<Fix> fixes) {
+        // all() starts with the primary. A user with a quote in its name or rules needs special advice: once it is
+        // written to a configuration file, the server cannot parse that file.
         List<String> withQuotes = shard.all()
                 .limit(1)
                 .flatMap(primary -> primary.usersAndModules().usersWithQuotes().stream())
@@ -103,6 +112,7 @@ final class ConsistencyRules {
         if (replicaInfo == null || primaryInfo == null) {
             return replica.keys() != 0;
         }
+        // The offset up to which the primary has the stream of the replica's replication ID; -1 if it has none of it.
         long sharedOffset = primaryInfo.offsetIn(replicaInfo.position().history());
         return replica.keys() != 0 && replicaInfo.position().offset() > sharedOffset;
     }
@@ -117,8 +127,10 @@ final class ConsistencyRules {
     }
 
     /**
-     * Servers reply at different moments, and a bulk load or a flush may lie between them. So the replica must have reached the primary's
-     * offset of the earlier sample, and lack the keys in both samples.
+     * Reports a replica that is in sync by its offset, but has evicted keys, or has fewer than half of its primary's keys.
+     *
+     * <p>Servers reply at different moments, and a bulk load or a flush may lie between the replies. So two INFO samples, about a second
+     * apart, are compared. The replica must have reached the primary's earlier offset, and lack the keys in both samples.
      */
     private static void replicaLacksKeys(ObservedFacts facts, Reporter reporter) {
         eachReplica(facts, (primary, replica) -> {
@@ -270,6 +282,7 @@ final class ConsistencyRules {
             RecommendedSettings targets = new RecommendedSettings(shard);
             List<String> differing = new ArrayList<>();
             FixText fix = new FixText();
+            // The settings that affect applications but are not replicated, such as maxmemory-policy.
             for (String name : Equipment.SETTINGS) {
                 List<String> values = shard.all()
                         .map(server -> server.settings().text(name))

@@ -23,8 +23,8 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Opens test connections to a standalone primary's address, to detect that it has moved, is load-balanced over several servers, or is a
- * proxy without backends.
+ * Opens test connections ("dials") to a standalone primary's address. It detects that the address has moved to another server, is
+ * load-balanced over several servers, or is a proxy without backends. A connection is a "match" if it reaches the known primary.
  *
  * <p>The topology watcher's long-lived connection cannot show this: it stays with a former primary, and a proxy may keep it open through a
  * failover. An application notices through its own connections, but a monitoring tool has none.
@@ -90,6 +90,8 @@ final class EndpointProbe {
             return;
         }
         Node primary = watcher.current().shards().get(0).primary();
+        // Sample only an address from the user's URI (a seed) whose server can be identified by a run ID or a
+        // replication ID.
         if (primary != null
                 && primary.reachable()
                 && deployment.seeds().contains(primary.address())
@@ -131,6 +133,7 @@ final class EndpointProbe {
         return errors.isEmpty() ? null : new ProxyFailure(errors.size(), errors.get(0));
     }
 
+    /** The error reply if it shows that the proxy could not use a backend; otherwise empty. */
     private static String errorOfProxy(@Nullable Throwable failure) {
         String error = ErrorReplies.of(failure);
         return error != null
@@ -149,7 +152,7 @@ final class EndpointProbe {
         NodeAddress address = primary.address();
         int matches = 0;
         int mismatches = 0;
-        // The role and replication state of a mismatching server, preferably a primary; UNTOLD until one is seen.
+        // The parsed INFO replication of a mismatching server, preferably a primary. UNTOLD is the empty value.
         Standing otherServer = Standing.UNTOLD;
         while (matches + mismatches < dials || (matches == 0 && mismatches < MAX_MISMATCHES)) {
             String text = dial(address);
@@ -186,6 +189,7 @@ final class EndpointProbe {
         return Set.copyOf(splitBrainAddresses);
     }
 
+    /** Compares the replication IDs. Always true if the primary has a run ID, which identifies it already, or has no replication ID. */
     private static boolean matchesReplicationId(Node primary, Standing reported) {
         ReplicationInfo known = primary.info();
         return primary.runId() != null
@@ -196,7 +200,8 @@ final class EndpointProbe {
     private void reportMoved(NodeAddress address, @Nullable ReplicationInfo reported) {
         Node before = watcher.current().shards().get(0).primary();
         for (int i = 0; i < MAX_MISMATCHES && isStillPrimary(before); i++) {
-            // Reports a connection that reached an unexpected (false) server.
+            // Tells the watcher that a connection has reached an unexpected server. After enough such reports, the
+            // watcher reconnects.
             watcher.landed(address, false, reported);
             LockSupport.parkNanos(REPORT_INTERVAL_NANOS);
         }
@@ -210,7 +215,10 @@ final class EndpointProbe {
                 && Objects.equals(before.runId(), current.runId());
     }
 
-    /** Opens a new connection, and returns the INFO of the server that it reaches; empty if no server answers. */
+    /**
+     * Opens a new connection, and returns the INFO of the server that it reaches. Returns an empty string on failure, or as soon as the
+     * watcher finds the address unreachable.
+     */
     private String dial(NodeAddress address) {
         return onNewConnection(
                 address,

@@ -24,14 +24,21 @@ import org.jspecify.annotations.Nullable;
 /**
  * Queries all servers of a deployment concurrently, and combines the replies into the {@link ObservedFacts} that the health check rules
  * evaluate.
+ *
+ * <p>A thorough check also runs <em>trials</em>: live tests of whether the nodes accept each other's replication logins, whether they serve
+ * anonymous clients, and whether sentinels accept vote requests.
  */
 final class FactCollector {
 
     private static final String NOT_REACHED = "it is not reached";
 
+    /** Polls the servers in the background, and so knows which exist and which are reachable. */
     private final TopologyWatcher watcher;
+
     private final Supplier<Map<NodeAddress, CertificateValidity>> certificates;
+    /** Runs the queries (INFO, CONFIG GET, ...) on one server. */
     private final ServerInspector inspector;
+    /** Opens test connections to a standalone address, to detect a DNS change, a load balancer, or a proxy without backends. */
     private final EndpointProbe endpointProbe;
 
     /** @param certificates supplies the TLS certificates seen so far, by server */
@@ -45,11 +52,12 @@ final class FactCollector {
     /**
      * Runs the queries, and waits for the replies.
      *
-     * @param thorough whether to test logins, and to query even the servers that have missed the watcher's last poll. They may only be
+     * @param thorough whether to run the trials, and to query even the servers that have missed the watcher's last poll. They may only be
      *     slow, but finding that out takes time
      */
     ObservedFacts collect(Set<Query> requested, boolean thorough, long nowNanos) {
         endpointProbe.check(thorough, nowNanos);
+        // seen() lists the nodes polled so far, even if no primary has been found.
         Topology topology = watcher.seen();
         Deployment deployment = watcher.deployment();
         Set<Query> queries = EnumSet.copyOf(requested);
@@ -70,6 +78,9 @@ final class FactCollector {
                 shards.stream().map(CompletableFuture::join).toList();
         List<Sentinel> sentinelResults =
                 sentinels.stream().map(CompletableFuture::join).toList();
+        // The topology is rebuilt with the inferred primaries. It keeps its list of unsupported client guarantees
+        // (unkeptPromises), and the subset caused by ACLs (deniedPromises). Electorate counts the reachable and the
+        // known sentinels.
         return new ObservedFacts(
                 deployment,
                 nowNanos,
@@ -97,6 +108,7 @@ final class FactCollector {
         }
     }
 
+    /** Finds the cluster slots that are migrating, or on whose owner the nodes disagree. */
     private static SlotAnomalies slotAnomalies(List<ShardServers> shards) {
         Map<String, SlotTable> tables = new HashMap<>();
         shards.stream().flatMap(ShardServers::all).forEach(server -> {
@@ -125,12 +137,14 @@ final class FactCollector {
     private CompletableFuture<Server> inspectDataNode(Shard shard, Node node, Set<Query> queries, boolean thorough) {
         String address = node.address().toString();
         Location where = new Location(shard.name(), address, address);
-        // A provider's internal address may belong to an unrelated server in this network.
+        // A hidden replica is listed under a cloud provider's internal address. It is not queried, because in this
+        // network that address may belong to an unrelated server.
         boolean hidden = HiddenReplica.of(watcher.deployment(), shard, node).isPresent();
         Supplier<Server> unreachable = () -> inspector.unreachable(where, node, NOT_REACHED);
         if (thorough && !hidden) {
             return inspector.inspectDataNode(where, node, queries);
         }
+        // orFallback stops waiting as soon as the watcher finds the server unreachable.
         return node.reachable()
                 ? UnreachableFallback.orFallback(
                         watcher, node.address(), inspector.inspectDataNode(where, node, queries), unreachable)
@@ -168,8 +182,9 @@ final class FactCollector {
     }
 
     /**
-     * Restores the role of a primary that has been down since before the watcher started. It never reported its role, so the watcher
-     * counts it among the replicas. It is the node that is named as the primary, or the only silent one.
+     * Infers the primary of a shard whose primary has been down since before the watcher started. Such a node has never reported its role,
+     * so the watcher lists it as a replica. Among the nodes that never replied, this picks {@code namedPrimary} or, if that is null, the
+     * only such node.
      */
     static Shard withInferredPrimary(Shard shard, @Nullable NodeAddress namedPrimary) {
         if (shard.primary() != null) {

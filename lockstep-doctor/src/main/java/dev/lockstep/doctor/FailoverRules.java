@@ -14,11 +14,17 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * Health check rules on whether a replica can safely take over. Each rule reads the collected server replies, and reports findings as
- * (location, observation, impact, fix). Commands in a fix are only printed.
+ * Health check rules on whether a replica can safely take over.
+ *
+ * <p>Each rule reads the collected server replies, and reports findings as (location, observation, impact, fix). Commands in a fix are only
+ * printed; risky ("opt-in") commands are printed commented out, after a caveat.
  */
 final class FailoverRules {
 
+    /**
+     * Each rule has a code, the queries that a server must have answered to be checked, and the check itself. With startup grace, findings
+     * are only notes while a server of the shard has just started.
+     */
     static final List<Rule> ALL = List.of(
             Rule.ofState("wrong-role", Set.of(), FailoverRules::wrongRole).withStartupGrace(),
             Rule.ofState("foreign-replica", Set.of(), FailoverRules::foreignReplica),
@@ -59,7 +65,10 @@ final class FailoverRules {
         }
     }
 
-    /** A link that is up may lead to the primary of another group, whose address was reused. */
+    /**
+     * Reports a replica that replicates from a primary outside its shard, as when another group has reused an address. Its replication ID
+     * ("history") is then neither the current nor the previous ID of the shard's primary.
+     */
     private static void foreignReplica(ObservedFacts facts, Reporter reporter) {
         for (ShardServers shard : facts.shards()) {
             Server primary = shard.primary();
@@ -210,7 +219,7 @@ final class FailoverRules {
         for (ShardServers shard : facts.shards()) {
             if (shard.replicas().stream()
                     .anyMatch(replica -> facts.asHiddenReplica(shard, replica).isPresent())) {
-                continue; // an internal address does not show which machine a server is on
+                continue; // a hidden replica has a provider's internal address, which does not identify its machine
             }
             List<String> hosts = shard.all()
                     .map(server -> server.address().host())

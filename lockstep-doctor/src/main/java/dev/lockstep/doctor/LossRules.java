@@ -17,8 +17,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Health check rules on what a primary's failure, or a replica's short absence, would cost. Each rule reads the collected server replies,
- * and reports findings as (location, observation, impact, fix). Commands in a fix are only printed.
+ * Health check rules on how much data a primary's failure would lose, and on whether a replica could recover from a short disconnect.
+ *
+ * <p>Each rule reads the collected server replies, and reports findings as (location, observation, impact, fix). Commands in a fix are only
+ * printed; risky ("opt-in") commands are printed commented out, after a caveat.
  */
 final class LossRules {
 
@@ -31,6 +33,10 @@ final class LossRules {
     /** Above this size a full sync takes more than a few seconds, so a small backlog is a warning too. */
     private static final long LARGE_DATASET_BYTES = 1L << 30;
 
+    /**
+     * Each rule has a code, the queries that a server must have answered to be checked, and the check itself. With startup grace, findings
+     * are only notes while a server of the shard has just started.
+     */
     static final List<Rule> ALL = List.of(
             Rule.ofConfig("loss-now", Set.of(INFO), LossRules::lossNow),
             Rule.ofConfig("no-replica", Set.of(INFO), LossRules::noReplica).withStartupGrace(),
@@ -43,6 +49,7 @@ final class LossRules {
 
     private LossRules() {}
 
+    /** Reports how much would be lost if the primary failed now: the lag of its most up-to-date replica. */
     private static void lossNow(ObservedFacts facts, Reporter reporter) {
         facts.primaries().forEach(primary -> {
             ReplicationInfo replication = primary.node().info();
@@ -145,6 +152,7 @@ final class LossRules {
                 .filter(primary -> !primary.onlineReplicas().isEmpty() && RecommendedSettings.hasNoPersistence(primary))
                 .forEach(primary -> {
                     String supervisor = primary.info().text("process_supervised");
+                    // Process ID 1 indicates a container, which is usually restarted automatically.
                     boolean autoRestarted = primary.info().is("process_id", "1")
                             || !(supervisor.isEmpty() || supervisor.equals("no") || supervisor.equals("unknown"));
                     String observed = "primary " + primary.where() + " keeps nothing on disk"
@@ -210,6 +218,7 @@ final class LossRules {
     private static void replicaBufferSmall(ObservedFacts facts, Reporter reporter) {
         facts.primaries().forEach(primary -> {
             Matcher limit = REPLICA_BUFFER_LIMIT.matcher(primary.settings().text("client-output-buffer-limit") + " ");
+            // The hard limit for replicas; 0 means no limit.
             long bytes = limit.find() ? Long.parseLong(limit.group(1)) : 0;
             // From Redis 7.0 on a replica may always be as far behind as the backlog is long.
             if (bytes > 0 && primary.info().version().atLeast(7, 0)) {

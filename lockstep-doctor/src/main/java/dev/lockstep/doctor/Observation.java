@@ -22,13 +22,16 @@ import org.jspecify.annotations.Nullable;
 /**
  * Watches one deployment's topology, and runs the doctor's health checks on demand, as often as every second. All queries are read-only,
  * and checks for which the user lacks permission are skipped.
+ *
+ * <p>A check collects facts (the servers' replies), and evaluates rules on them, which yield findings. <em>State rules</em> find current
+ * problems, such as an unreachable replica, and make up a snapshot. The other rules check the configuration ("set-up").
  */
 public final class Observation implements AutoCloseable {
 
     static final int THREADS = 2;
     /** A running server answers or fails much sooner, but a JVM that has just started may be slow to notice. */
     private static final Duration FIRST_POLL_TIMEOUT = Duration.ofSeconds(10);
-    /** A primary may name a replica by an address that the watcher never lists. */
+    /** Limits the wait for the replicas that a primary lists, since the watcher may never list them under the same address. */
     private static final Duration DISCOVERY_TIMEOUT = Duration.ofSeconds(2);
 
     private static final long POLL_MILLIS = 20;
@@ -82,7 +85,7 @@ public final class Observation implements AutoCloseable {
         return watcher.seen().shards().stream().flatMap(Shard::nodes);
     }
 
-    /** Returns when the primaries are verified; throws a {@link TopologyException} if there is none, and goes on watching. */
+    /** Waits until the primaries have confirmed their role. Throws a {@link TopologyException} if none is found; watching continues. */
     public void awaitPrimary() {
         watcher.awaitPrimary();
     }
@@ -92,7 +95,7 @@ public final class Observation implements AutoCloseable {
         return watcher;
     }
 
-    /** The present state. The first call waits briefly until every server was asked. */
+    /** Evaluates the state rules now. The first call waits briefly until every server has been polled. */
     public Snapshot snapshot() {
         ObservedFacts facts = collectFacts(Rule.stateRules(), false);
         return snapshot(facts, Rule.evaluate(Rule.stateRules(), facts));
@@ -130,8 +133,9 @@ public final class Observation implements AutoCloseable {
         return setUpReport().findings();
     }
 
-    /** As {@link #setUpFindings}, with those of its rules that could not be checked. */
+    /** As {@link #setUpFindings}, but also lists the rules that could not be checked. */
     public Report setUpReport() {
+        // Two samples of INFO are needed to measure write rates.
         ObservedFacts first = collector.collect(Set.of(Query.INFO), false, System.nanoTime());
         pause(RECHECK_DELAY_MILLIS);
         List<Rule> rules =
@@ -167,6 +171,11 @@ public final class Observation implements AutoCloseable {
                 UncheckedRules.of(Rule.stateRules(), facts));
     }
 
+    /**
+     * Runs the queries that these rules need.
+     *
+     * @param thorough whether to also test logins, and to query servers that seem unreachable
+     */
     private ObservedFacts collectFacts(List<Rule> rules, boolean thorough) {
         awaitDiscovery();
         return collector.collect(Rule.requiredQueries(rules), thorough, System.nanoTime());
@@ -211,6 +220,7 @@ public final class Observation implements AutoCloseable {
             return true;
         }
         Set<NodeAddress> listed = shard.replicas().stream().map(Node::address).collect(Collectors.toSet());
+        // known() maps a host name or IP address to the address that the topology uses for that node.
         return primary.info().replicas().stream()
                 .allMatch(replica -> listed.contains(watcher.known(replica.address())));
     }

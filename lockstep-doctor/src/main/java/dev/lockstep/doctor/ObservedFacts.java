@@ -19,10 +19,12 @@ import java.util.stream.Stream;
  * @param topology the topology that the shards come from
  * @param discoveryError why no primary was ever found; empty if one was
  * @param shards all known data nodes, reachable or not
- * @param electorate the counts of all sentinels, even where a rule sees only those that replied
+ * @param electorate how many sentinels are reachable, unreachable and known; unaffected by filtering {@code sentinels}
+ * @param slotAnomalies the cluster slots that are migrating, or on whose owner the nodes disagree
  * @param trials the results of live tests, such as logins
- * @param certificates those of the servers that use TLS
- * @param configUnsupported whether a data node has ever lacked CONFIG, and no primary has supported it
+ * @param certificates the validity of each TLS server's certificate
+ * @param configUnsupported whether CONFIG seems unavailable, as on a managed service: a data node lacked it, and no primary has supported
+ *     it
  */
 record ObservedFacts(
         Deployment deployment,
@@ -53,6 +55,7 @@ record ObservedFacts(
                 .orElseThrow());
     }
 
+    /** Derives from the server's INFO and settings whether it would reject writes. */
     WriteCheck writeCheck(Server server) {
         return new WriteCheck(server, recommendedSettings(server));
     }

@@ -8,7 +8,10 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 
-/** Builds the suggested fixes, as text with shell commands, for a server that is not serving. It runs nothing. */
+/**
+ * Builds the fixes that a health check suggests for a server that is not serving, as text with shell commands. It runs nothing. Risky
+ * ("opt-in") commands are printed commented out, after a caveat.
+ */
 final class OutageFixes {
 
     private OutageFixes() {}
@@ -57,6 +60,7 @@ final class OutageFixes {
         return forRunningServer(primary).map(FixText::of).or(() -> {
             // A server that refuses this user's login, or its address, may well serve others.
             boolean dead = primary.node().cause().mayBeDead();
+            // keys() is -1 while a replica is loading, or if its INFO is missing.
             List<Server> replicas = shard.replicas().stream()
                     .filter(replica -> replica.node().reachable() && replica.keys() >= 0)
                     .toList();
@@ -81,8 +85,8 @@ final class OutageFixes {
         String lossText = info == null || info.linkDownSeconds() < 0
                 ? "what it has not replicated"
                 : "what it has not replicated; its link has been down for " + info.linkDownSeconds() + " s";
-        // Use SENTINEL FAILOVER if the new primary cannot be announced to the sentinels, as when only one is
-        // reachable.
+        // A manual promotion needs commands that tell the sentinels about the new primary (announceToSentinels). If
+        // there are no such commands, as with only one reachable sentinel, suggest SENTINEL FAILOVER instead.
         Optional<Sentinel> failoverSentinel = facts.sentinels().stream()
                 .filter(sentinel -> sentinel.view().reachable()
                         && PromotionCommands.announceToSentinels(facts, best.address())
@@ -129,6 +133,7 @@ final class OutageFixes {
                     .map(ShardServers::primary)
                     .filter(primary -> primary != null && primary.node().reachable())
                     .count();
+            // FORCE needs the votes of a majority of the primaries; TAKEOVER does not.
             return FixText.of(
                     best.cliCommand("CLUSTER FAILOVER " + (answering * 2 > voters.size() ? "FORCE" : "TAKEOVER")));
         }
@@ -138,6 +143,8 @@ final class OutageFixes {
         replicas.stream()
                 .filter(other -> !other.equals(best))
                 .forEach(other -> lines.add(PromotionCommands.replicaOf(other, best.address())));
+        // If the URI translates addresses, the servers may not reach the addresses in these commands, so they are
+        // commented out.
         return PromotionCommands.optInIfTranslated(facts, lines.add(PromotionCommands.PERSIST_ROLES_ADVICE));
     }
 }

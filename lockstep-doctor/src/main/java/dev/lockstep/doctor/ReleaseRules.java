@@ -20,6 +20,7 @@ import java.util.stream.Stream;
  */
 final class ReleaseRules {
 
+    /** Each rule has a code, the queries that a server must have answered to be checked, and the check itself. */
     static final List<Rule> ALL = List.of(
             Rule.ofConfig("releases-differ", Set.of(INFO), ReleaseRules::releasesDiffer),
             Rule.ofConfig("known-bug", Set.of(INFO, SETTINGS), ReleaseRules::knownBugs));
@@ -73,6 +74,7 @@ final class ReleaseRules {
                 + release.patch();
     }
 
+    /** Reports one finding per affected version, with all of its bugs and the servers that run it. */
     private static void knownBugs(ObservedFacts facts, Reporter reporter) {
         Map<ServerVersion, Set<Location>> locations = new LinkedHashMap<>();
         Map<ServerVersion, Set<KnownBug>> bugs = new LinkedHashMap<>();
@@ -108,6 +110,7 @@ final class ReleaseRules {
 
     private record ServerRelease(Location where, ServerVersion release) {}
 
+    /** The servers to which the bug would apply if they ran an affected version. */
     private static Stream<ServerRelease> candidates(KnownBug bug, ObservedFacts facts) {
         return bug.affectsSentinels()
                 ? facts.sentinels().stream()

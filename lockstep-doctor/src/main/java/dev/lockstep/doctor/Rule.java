@@ -78,6 +78,7 @@ record Rule(
      * the same problem, since a replica whose full sync keeps failing alternates between them.
      */
     static List<Finding> persistentFindings(List<Rule> rules, ObservedFacts facts, ObservedFacts before) {
+        // Adds what needs two samples, such as write rates.
         ObservedFacts compared = facts.comparedWith(before);
         List<Finding> earlier = evaluate(stateRules(), before);
         return worstFirst(rules.stream()
@@ -104,6 +105,8 @@ record Rule(
         if (toleratedAtStartup) {
             findings.replaceAll(finding -> isShardStarting(finding, facts) ? finding.asNote() : finding);
         }
+        // On a managed service, drop the findings that concern the provider, and suggest fixes that a customer can
+        // apply.
         return ManagedService.isDetected(facts) ? ManagedService.adaptFindings(findings) : findings;
     }
 

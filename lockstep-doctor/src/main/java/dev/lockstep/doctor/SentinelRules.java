@@ -16,8 +16,11 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Health check rules on whether the sentinels agree, and can authorize a failover. Each rule reads the collected server replies, and
- * reports findings as (location, observation, impact, fix). Commands in a fix are only printed.
+ * Health check rules on whether the sentinels agree, and can authorize a failover.
+ *
+ * <p>Each rule reads the collected server replies, and reports findings as (location, observation, impact, fix). Commands in a fix are only
+ * printed; risky ("opt-in") commands are printed commented out, after a caveat. A sentinel's {@code view()} is its last polled state, and
+ * {@code masterFields()} its reply to {@code SENTINEL MASTER}.
  */
 final class SentinelRules {
 
@@ -29,6 +32,7 @@ final class SentinelRules {
     private static final long RECOMMENDED_DOWN_AFTER_MILLIS = 5_000;
     private static final long MAX_DOWN_AFTER_MILLIS = 60_000;
 
+    /** Each rule has a code, the queries that a sentinel must have answered to be checked, and the check itself. */
     static final List<Rule> ALL = List.of(
             Rule.ofState("no-quorum", Set.of(SENTINEL_CKQUORUM), SentinelRules::noQuorum),
             Rule.ofState("sentinel-down", Set.of(), SentinelRules::down),
@@ -45,7 +49,13 @@ final class SentinelRules {
 
     private SentinelRules() {}
 
-    /** The fix for sentinels that are counted but missing: unreachable ("silent"), or restarted under a new ID ("replaced"). */
+    /**
+     * The fix for missing sentinels, which still count towards the majority that a failover needs.
+     *
+     * <p>{@code Electorate} has the numbers: {@code known} is the group size that the sentinels report, {@code silent} the unreachable
+     * sentinels, and {@code replaced} the old IDs of sentinels that restarted under a new ID. Its {@code count()} is a phrase such as "only
+     * 1 of 3 sentinels answer".
+     */
     private static String missingSentinelsFix(ObservedFacts facts) {
         Electorate electorate = facts.electorate();
         FixText fix = new FixText()
@@ -178,7 +188,7 @@ final class SentinelRules {
         }
     }
 
-    /** Finds sentinels whose ACL denies vote requests. SENTINEL CKQUORUM misses this, since they still answer pings. */
+    /** Reports sentinels whose ACL denied a test vote request. SENTINEL CKQUORUM misses this, since they still answer pings. */
     private static void cannotVote(ObservedFacts facts, Reporter reporter) {
         for (Sentinel sentinel : facts.sentinels()) {
             String user = facts.trials().nonVotingSentinels().get(sentinel.address());

@@ -149,7 +149,9 @@ record Server(
     /** A fix with the CONFIG SET command, and the instructions that make the change survive a restart. */
     FixText configSetFix(String name, String value) {
         String command = "CONFIG SET " + name + " " + RedisCli.quoted(value);
-        // With -e, redis-cli fails on an error reply, so that the wait for the AOF is skipped.
+        // Enabling the AOF may be persisted only once the file is complete, or a restart would come up empty. So the
+        // command waits for the file, and so does the persist step (true). With -e, redis-cli fails on an error reply,
+        // which skips the wait.
         return name.equals(RecommendedSettings.APPENDONLY)
                 ? FixText.of(cliCommand("-e " + command) + " && " + PersistSteps.waitForAofCommand(this))
                         .persist(PersistSteps.forServer(this, true))
@@ -166,9 +168,9 @@ record Server(
     }
 
     /**
-     * As {@link #withPersistStep}, for a change of its users.
+     * As {@link #withPersistStep}, for a change of ACL users.
      *
-     * @param withQuotes those of the new users that have a quote in their name or rules
+     * @param withQuotes the new users that have a quote in their name or rules. A server cannot parse a configuration file with such a user
      */
     FixText withUserPersistStep(String change, List<String> withQuotes) {
         if (!withQuotes.isEmpty() && storesUsersInConfigFile()) {

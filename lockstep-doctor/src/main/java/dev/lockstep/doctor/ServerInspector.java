@@ -43,7 +43,7 @@ final class ServerInspector {
     private static final List<String> SENTINEL_COMMANDS =
             List.of("slaveof", "config", "client", "multi", "exec", "publish", "subscribe", "info", "script");
 
-    /** How often a load-balanced address is dialled to reach the server that the topology has there. */
+    /** The maximum number of connections made to a load-balanced address in order to reach the expected server. */
     private static final int MAX_CONNECT_ATTEMPTS = 20;
 
     private final TopologyWatcher watcher;
@@ -141,6 +141,7 @@ final class ServerInspector {
                         open -> queryDataNode(where, node, new QuerySession(open, queries, unsupported)),
                         reason -> unreachable(where, node, reason))
                 .thenCompose(server -> {
+                    // mayBeFrom compares the run ID or role in the reply with the expected node's.
                     if (!node.reachable() || EndpointProbe.mayBeFrom(node, server.info())) {
                         if (unsupported.contains(Query.SETTINGS)) {
                             someNodeLacksConfig = true;
@@ -167,8 +168,8 @@ final class ServerInspector {
     }
 
     /**
-     * Whether a data node has lacked CONFIG, and no primary has supported it. Remembered, because checks of the current state do not test
-     * it again.
+     * Whether CONFIG seems unavailable, as on a managed service: a data node lacked it, and no primary has supported it. The result is kept
+     * across checks, because not every check reads the settings.
      */
     boolean isConfigUnsupported() {
         return someNodeLacksConfig && !somePrimaryHasConfig;
@@ -197,6 +198,7 @@ final class ServerInspector {
                 info.thenCompose(fields -> fields.number("number_of_libraries", 0) > 0
                         ? session.run(Query.FUNCTIONS, Map.of(), ServerInspector::libraries)
                         : CompletableFuture.completedFuture(Map.of()));
+        // Even if the settings were not requested, read the few that show whether the server rejects writes.
         CompletableFuture<Fields> settings =
                 info.thenCompose(fields -> session.settings(WriteCheck.settingsNeededFor(fields)));
         CompletableFuture<Long> clockSkewMillis =
@@ -216,6 +218,8 @@ final class ServerInspector {
                 false,
                 server -> server.clusterInfo()
                         .thenApply(state -> "fail".equals(new InfoText(state).field("cluster_state"))));
+        // The earlier INFO sample (Fields.NONE) and the write rate (0) are filled in later, when two samples are
+        // compared.
         return CompletableFuture.allOf(
                         settings, usersAndModules, libraries, clockSkewMillis, unknownCommands, slots, clusterDown)
                 .thenApply(done -> new Server(
@@ -266,7 +270,7 @@ final class ServerInspector {
         return Long.parseLong(time.get(0)) * 1_000 + Long.parseLong(time.get(1)) / 1_000 - System.currentTimeMillis();
     }
 
-    /** The answer has a list for each command that is known, and nothing for the others. */
+    /** The commands that the server lacks. COMMAND INFO returns a list, starting with the name, only for each command that exists. */
     private static Set<String> unknownCommands(List<Object> reply) {
         Set<String> unknownCommands = new HashSet<>(SENTINEL_COMMANDS);
         for (Object known : reply) {
@@ -290,6 +294,7 @@ final class ServerInspector {
                 view, namedPrimary(view), cli, QueryStatus.allFailed(where, reason), Fields.NONE, Fields.NONE, "");
     }
 
+    /** The primary that the sentinel names, under the address that the topology uses for that node; null if it names none. */
     private @Nullable NodeAddress namedPrimary(SentinelView view) {
         return view.primary() == null ? null : watcher.known(view.primary());
     }

@@ -78,6 +78,8 @@ final class UncheckedRules {
                 continue;
             }
             Map<String, String> reasonByLocation = new LinkedHashMap<>();
+            // First, the servers at which a required query failed. Servers that are down are skipped, except for the
+            // replicas that this rule must query.
             Stream<QueryStatus> replicaStatuses = facts.shards().stream()
                     .filter(shard -> RULES_QUERYING_REPLICAS.contains(rule.code()))
                     .flatMap(shard -> shard.replicas().stream())
@@ -88,6 +90,7 @@ final class UncheckedRules {
                             .findFirst()
                             .ifPresent(
                                     error -> reasonByLocation.put(status.where().name(), error.getValue())));
+            // Then the live tests ("trials"), such as test logins, that gave no result.
             facts.trials().failed().stream()
                     .filter(trial -> trial.code().equals(rule.code()))
                     .forEach(trial -> reasonByLocation.putIfAbsent(trial.where(), trial.why()));
@@ -103,6 +106,10 @@ final class UncheckedRules {
         return List.copyOf(all);
     }
 
+    /**
+     * Adds the reasons why this rule cannot check the shard's replicas. A hidden replica has a cloud provider's internal address, which
+     * this process cannot reach.
+     */
     private static void addReplicaGaps(
             String code, ObservedFacts facts, ShardServers shard, Map<String, String> reasonByLocation) {
         Server primary = shard.primary();

@@ -7,7 +7,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Determines from a server's INFO and settings whether it would reject writes as a primary, and suggests fixes. No write is attempted. */
+/**
+ * Determines from a server's INFO and settings whether it would reject writes as a primary, and suggests fixes. No write is attempted.
+ * Risky ("opt-in") commands in a fix are printed commented out, after a caveat.
+ *
+ * @param recommended the values that all servers of the shard should have, with the commands that set them
+ */
 record WriteCheck(Server server, RecommendedSettings recommended) {
 
     static final String LOADING_FIX = "Wait until it has read it";
@@ -40,7 +45,7 @@ record WriteCheck(Server server, RecommendedSettings recommended) {
         return names;
     }
 
-    /** Empty if it takes writes. */
+    /** The reasons why the server rejects writes; empty if it accepts them. */
     List<Refusal> refusals() {
         Fields info = server.info();
         List<Refusal> refusals = new ArrayList<>();

@@ -36,7 +36,7 @@ public final class Campaign {
         DrillResult run(DrillSettings settings) throws InterruptedException;
     }
 
-    /** What a campaign keeps of a drill of any kind. The first four are as in {@link Entry}. */
+    /** The parts of a drill's result that a campaign saves: the data of its {@code Entry}, and its HTML report. */
     private record DrillOutcome(Verdict verdict, String headline, String controls, String faults, String reportHtml) {}
 
     private interface Task {
@@ -142,6 +142,7 @@ public final class Campaign {
             for (int i = 0; i < count; i++) {
                 long seed = firstSeed + i;
                 PlannedDrill drill = drillForSeed.apply(seed);
+                // Reuse the saved result of this seed, if an earlier run has completed it.
                 Entry entry = results.find(seed, drill.command());
                 if (entry == null) {
                     entry = run(seed, drill);

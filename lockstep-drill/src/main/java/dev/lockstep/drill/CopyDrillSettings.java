@@ -221,10 +221,10 @@ public record CopyDrillSettings(
     }
 
     /**
-     * The same from a source that refuses PSYNC, at 2,000 writes per second. Such a drill has a fixed set of faults, and the seed decides
-     * their order and the kind of the source.
+     * Returns these settings for a source that refuses PSYNC, at 2,000 writes per second. Such a drill has a fixed set of faults. The seed
+     * decides their order and the topology of the source.
      *
-     * @throws IllegalArgumentException if faults or kinds of deployments were chosen
+     * @throws IllegalArgumentException if faults or topologies were chosen
      */
     public CopyDrillSettings withoutPsync(Changes changeDetection) {
         return new CopyDrillSettings(
@@ -258,6 +258,7 @@ public record CopyDrillSettings(
 
     /** The command line that runs the same drill again. */
     public String command() {
+        // option() omits an option whose value is null, or equals the default in the third argument.
         return new RepeatCommand()
                 .option("--workload", "sync")
                 .option("--without-psync", changes)

@@ -68,6 +68,10 @@ public final class CopyReport {
                 + CopyResult.describe(result.distances());
     }
 
+    /**
+     * Adds the summary boxes. In their labels, "nobody knows" counts writes with an unknown outcome, and "in step" is the time that the
+     * target needed to catch up.
+     */
     private static void addTiles(ReportPage page, CopyResult result) {
         CopyResult.Figures figures = result.figures();
 
@@ -140,6 +144,7 @@ public final class CopyReport {
         }
     }
 
+    /** Builds one table row per injected fault ({@code Struck}), with its target ({@code victim}) and its times. */
     private static String faultRows(CopyResult result) {
         Markup rows = new Markup();
         rows.add("<tr><th></th><th>fault</th><th>copy</th><th>began</th><th>healed</th><th>whole again</th></tr>");

@@ -83,7 +83,7 @@ public record CopyResult(
             long wholeNanos) {}
 
     /**
-     * A copier's end by SIGKILL.
+     * The kill of a copier process with SIGKILL.
      *
      * @param phase the last phase that the copier had reported
      */
@@ -271,6 +271,7 @@ public record CopyResult(
                 + distances.target().toMillis() + " ms from the target";
     }
 
+    /** Describes the cut-over. In the text, "by order" means that it was requested while the copy was running. */
     static String describe(CutOver cutOver) {
         String took = Formats.millis(cutOver.took().toNanos());
         return "the cut-over by order, " + (cutOver.sourcePauses() ? "with" : "without") + " CLIENT PAUSE, "

@@ -68,7 +68,7 @@ public record DatabaseDrillSettings(
         faults = EnumSet.copyOf(faults);
     }
 
-    /** On PostgreSQL, with all its faults. */
+    /** Creates settings for PostgreSQL, with the default database faults. */
     public DatabaseDrillSettings(
             Topology topology, long seed, Duration duration, Set<FaultKind> faults, @Nullable Path serverBin) {
         this(topology, seed, duration, faults, serverBin, DatabaseSetup.USUAL);
@@ -112,6 +112,8 @@ public record DatabaseDrillSettings(
 
     /** The command line that runs the same drill again. */
     public String command() {
+        // option() omits an option whose value is null, or equals the default in the third argument. The default
+        // database faults depend on follow(): whether the cache is invalidated from the database's replication log.
         RepeatCommand command = new RepeatCommand()
                 .option("--workload", "database")
                 .option("--topology", topology, Topology.SENTINEL)

@@ -83,6 +83,7 @@ public final class DatabaseReport {
     }
 
     private static String describeSetup(DatabaseResult result) {
+        // The first two lines of servers() are the Redis version and the database version.
         return result.servers().get(0) + " · " + result.servers().get(1) + " · "
                 + result.settings().topology().id() + " · seed "
                 + result.settings().seed() + " · "
@@ -90,6 +91,10 @@ public final class DatabaseReport {
                 + result.caches().size() + " caches at once on the same servers, each with rows of its own";
     }
 
+    /**
+     * Adds the details of one cache: the reasons for its verdict, its violations, and its failed calls. In a finding, {@code what()} is the
+     * kind of violation, {@code found()} lists the occurrences, and {@code judged()} counts the checked items.
+     */
     private static void addEvidence(ReportPage page, CacheResult cache) {
         String name = cache.name();
         Verdict verdict = cache.verdict();

@@ -50,7 +50,7 @@ public record DatabaseResult(
         podFaults = List.copyOf(podFaults);
     }
 
-    /** Without faults of pods. */
+    /** Creates a result without pod faults. */
     public DatabaseResult(
             DatabaseDrillSettings settings,
             long lengthNanos,
@@ -64,7 +64,7 @@ public record DatabaseResult(
         this(settings, lengthNanos, servers, load, failovers, faults, nodes, caches, outages, List.of());
     }
 
-    /** Without faults of the database. */
+    /** Creates a result without database faults or pod faults. */
     public DatabaseResult(
             DatabaseDrillSettings settings,
             long lengthNanos,
@@ -122,6 +122,8 @@ public record DatabaseResult(
      * deadline.
      */
     private String describeRecovery() {
+        // backNanos() maps each cache's name to the time at which its writer threads had recovered. They are late if
+        // that was over two seconds after writers without a cache recovered, or after an overlapping fault ended.
         long lateRecoveries = outages.stream()
                 .filter(outage -> outage.backNanos().keySet().stream().anyMatch(outage::isLate))
                 .count();
@@ -215,6 +217,7 @@ public record DatabaseResult(
         table.addCount("values refreshed ahead", cache -> cache.figures().refreshes());
         table.addCount("transactions committed", cache -> cache.figures().commits());
         table.addCount("calls failed", cache -> cache.figures().failed());
+        // part() is the latency that the cache added to a transaction.
         table.addStatistic(
                 "the cache's part of a commit, median",
                 "What the cache does before a commit and after it. Waits for locks of the application's rows are not in it.",

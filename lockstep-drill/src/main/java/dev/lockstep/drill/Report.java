@@ -81,6 +81,10 @@ public final class Report {
                 + Formats.duration(load.timeout());
     }
 
+    /**
+     * Adds the details of one client: why its verdict is UNKNOWN, the guarantees that it does not support ({@code notJudged}), its
+     * violations, and its failed calls. {@code judged()} is the number of items that a check examined.
+     */
     private static void addEvidence(ReportPage page, ClientResult client) {
         String name = client.name();
         if (client.verdict().kind() == Verdict.Kind.UNKNOWN) {

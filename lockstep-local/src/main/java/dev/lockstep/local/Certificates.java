@@ -25,8 +25,9 @@ import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManagerFactory;
 
 /**
- * The certificates of one deployment. An authority signs one server certificate for 127.0.0.1 and localhost, and its key is then
- * discarded. The servers get PEM files, and this JVM gets a socket factory.
+ * The TLS certificates of one local test deployment. A temporary CA signs one server certificate for 127.0.0.1 and localhost, and the CA's
+ * key is then discarded. The servers get PEM files, and this JVM gets a socket factory that trusts the CA. {@code Der} encodes the ASN.1
+ * structures, and takes OIDs in their hex encoding.
  */
 record Certificates(Path caFile, Path certFile, Path keyFile, SSLSocketFactory socketFactory) {
     private static final Duration VALIDITY = Duration.ofDays(365);

@@ -127,7 +127,7 @@ final class Cluster {
         }
     }
 
-    /** Makes every living node forget a dead one that was taken off the list. */
+    /** Makes every running node forget a node that was killed and removed from the deployment. */
     void forget(LocalServer removed, Deadline deadline) {
         String id = id(removed);
         for (LocalServer node : nodes) {
@@ -182,8 +182,10 @@ final class Cluster {
     }
 
     /**
-     * The owner of each slot, dead or alive, by the claim with the highest epoch. For a node that answers, only its own claim counts:
-     * other nodes may report its old slots under a new epoch. For a silent node, the others' reports count.
+     * Returns the owner of each slot, dead or alive. Among competing claims, the highest config epoch wins.
+     *
+     * <p>A responding node's slots are taken only from its own view, because other nodes may list its former slots with its new epoch. An
+     * unresponsive node's slots are taken from the other nodes' views.
      */
     SortedMap<Integer, LocalServer> owners(Map<LocalServer, List<ClusterNode>> views) {
         SortedMap<Integer, LocalServer> owners = new TreeMap<>();

@@ -19,7 +19,9 @@ import org.jspecify.annotations.Nullable;
 final class EndpointRelay implements ProxyConnection {
     private static final long RECONNECT_DELAY_NANOS = Duration.ofMillis(100).toNanos();
 
+    /** The event loop that owns this connection, and calls {@code pump} when a socket is ready or a reconnect is due. */
     private final NodeProxy proxy;
+
     private final Supplier<LocalServer> nextServer;
     private final FrameChannel client;
     private final ProxySession session;
@@ -29,8 +31,11 @@ final class EndpointRelay implements ProxyConnection {
     /** When to reconnect a subscriber to the server; null for at once. Other clients are reconnected when they send a request. */
     private @Nullable Long reconnectAtNanos;
 
+    /** Whether the client stays connected when the upstream connection is lost. */
     private boolean survivesServerLoss;
+    /** Whether to close the client's socket as soon as its buffered replies are written. */
     private boolean closing;
+
     private boolean closed;
 
     EndpointRelay(SocketChannel socket, NodeProxy proxy, EndpointRules rules, Supplier<LocalServer> nextServer)
@@ -60,7 +65,10 @@ final class EndpointRelay implements ProxyConnection {
         }
     }
 
-    /** Moves a connection that survives the loss of its server to the next server, unless the current one is among these. */
+    /**
+     * Called when the endpoint is pointed at the given servers. If the service keeps client connections and the current server is not in
+     * the list, drops the upstream connection and selects a new server.
+     */
     void switchServerUnlessIn(List<LocalServer> servers) {
         if (survivesServerLoss && !servers.contains(server)) {
             handleServerLoss();
@@ -158,7 +166,8 @@ final class EndpointRelay implements ProxyConnection {
             }
         } catch (ProtocolException e) {
             session.onProtocolError(e);
-            // The error is queued like a request. Without a server, resolve it now.
+            // The session sends the error in place of a server reply, to keep the order. Without a server, release it
+            // now.
             if (upstream == null) {
                 handleServerLoss();
             }

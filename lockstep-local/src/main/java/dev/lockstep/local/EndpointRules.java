@@ -16,7 +16,9 @@ import org.jspecify.annotations.Nullable;
  * and how it rewrites INFO and ROLE. A builder fills it in, and each running endpoint has its own copy.
  */
 final class EndpointRules implements AutoCloseable {
-    /** Always refused, because a snapshot and a stream follow them instead of replies. */
+    /**
+     * Always refused, because the server answers them with a snapshot and a replication stream, which the proxy cannot parse as replies.
+     */
     private static final Set<String> REPLICATION_COMMANDS = Set.of("SYNC", "PSYNC");
 
     private static final Pattern PEER_PORT_IN_INFO =
@@ -32,9 +34,13 @@ final class EndpointRules implements AutoCloseable {
     /** Whether clients stay connected when the server behind the endpoint dies or is replaced. */
     boolean keepsConnections;
 
+    /** The error that pending requests get when the server is lost and the client stays connected. */
     String upstreamError = "upstream failure";
 
-    /** For each hidden node's port, a substitute where nothing listens. Each has its own, since clients tell nodes apart by address. */
+    /**
+     * Maps each hidden node's port to a reserved port on which nothing listens. Each node has a different substitute, because clients
+     * identify nodes by address.
+     */
     private final Map<String, PortLease> unreachablePorts = new HashMap<>();
 
     EndpointRules copy() {

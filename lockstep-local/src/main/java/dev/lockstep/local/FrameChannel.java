@@ -42,7 +42,7 @@ final class FrameChannel {
         socket.connect(PortLease.loopback(port));
     }
 
-    /** Takes in what has arrived, for {@link #next}. */
+    /** Reads the available bytes into the frame parser, from which {@code next} takes complete frames. The buffer is only scratch space. */
     void read(ByteBuffer buffer) throws IOException {
         if (inputEnded || !socket.finishConnect()) {
             return;
@@ -56,6 +56,7 @@ final class FrameChannel {
         }
     }
 
+    /** Returns the next complete frame, or null if more bytes are needed. */
     @Nullable
     Frame next() throws ProtocolException {
         return reader.next();

@@ -27,13 +27,10 @@ import org.jspecify.annotations.Nullable;
  * <p>{@link #close} ends every process and removes the folder if it is temporary; so does the end of the JVM, however it ends. Thread-safe.
  */
 public final class LocalDeployment implements AutoCloseable {
-    /**
-     * A client whose sockets are bound to this local address bypasses the faults of {@link #clientLink}, and so the latency of
-     * {@link #distance}.
-     */
+    /** A client that binds its sockets to this local address bypasses all injected network faults and latency. */
     public static final String NEAR_ADDRESS = Network.FAULT_BYPASS_ADDRESS;
 
-    /** How many nodes of a cluster its URI names; the others are learnt from these. */
+    /** The number of seed nodes in a cluster's URI. Clients discover the other nodes. */
     private static final int SEED_NODE_COUNT = 3;
 
     private final LocalRedis settings;
@@ -177,7 +174,7 @@ public final class LocalDeployment implements AutoCloseable {
         return uri(LocalDeployment::encode);
     }
 
-    /** The same with *** instead of passwords. */
+    /** Returns the URI with *** in place of passwords. */
     public String maskedUri() {
         return uri(secret -> "***");
     }
@@ -430,7 +427,7 @@ public final class LocalDeployment implements AutoCloseable {
         requireCluster();
         requireDataNode(from);
         requireDataNode(to);
-        // The source blocks while it waits for the target. It must not block until the others mark it as failing.
+        // The MIGRATE timeout: the source blocks that long, and must not be marked as failing meanwhile.
         return new SlotMove(cluster, from, to, slots, settings.nodeTimeout.dividedBy(2));
     }
 
@@ -440,9 +437,8 @@ public final class LocalDeployment implements AutoCloseable {
     }
 
     /**
-     * Kills a replica, and makes the Sentinels forget it and every other replica that is gone. In a cluster every living node forgets
-     * it; one that is dead now would remember it when it comes back. A cluster's primary can be removed too, if it has no slots
-     * and no replicas.
+     * Kills a replica, and makes the Sentinels forget all replicas that are gone. In a cluster, every running node forgets it, but a node
+     * that is down will still list it after a restart. A cluster primary without slots or replicas can also be removed.
      *
      * @throws IllegalArgumentException when it is not a data node of this deployment, or is the primary
      */
@@ -564,7 +560,7 @@ public final class LocalDeployment implements AutoCloseable {
         try {
             Runtime.getRuntime().removeShutdownHook(shutdownHook);
         } catch (IllegalStateException e) {
-            Objects.requireNonNull(e); // the JVM ends now, and the hook does the same
+            Objects.requireNonNull(e); // ignored: the JVM is already shutting down
         }
     }
 

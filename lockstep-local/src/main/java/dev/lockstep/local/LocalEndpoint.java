@@ -31,9 +31,11 @@ import java.util.stream.Stream;
  */
 public final class LocalEndpoint implements AutoCloseable {
     private final EndpointRules rules;
+    /** Reserves the endpoint's port. */
     private final PortLease lease;
+    /** The single-threaded NIO loop that listens on the port and serves all connections. */
     private final NodeProxy proxy;
-    /** A placeholder that {@link Relay} requires. No faults are ever set on it. */
+    /** The network fault settings that a {@code Relay} requires. The endpoint never sets any. */
     private final Link link = new Link("endpoint", () -> {});
 
     private final AtomicLong accepted = new AtomicLong();
@@ -117,6 +119,9 @@ public final class LocalEndpoint implements AutoCloseable {
         return server.spec().endpoint().tls() != null;
     }
 
+    /**
+     * Connects a new client to a server. An {@code EndpointRelay} parses RESP to apply the rules, while a {@code Relay} only copies bytes.
+     */
     private ProxyConnection accept(SocketChannel client, NodeProxy owningProxy) throws IOException {
         accepted.incrementAndGet();
         return rules.parsesCommands()
@@ -166,6 +171,7 @@ public final class LocalEndpoint implements AutoCloseable {
      */
     public void moveTo(List<LocalServer> servers) {
         List<LocalServer> chosen = validateServers(servers);
+        // runAndRefresh() runs the task on the proxy's thread, and waits for it.
         proxy.runAndRefresh(() -> {
             this.servers = chosen;
             for (ProxyConnection connection : proxy.connections()) {
@@ -178,10 +184,10 @@ public final class LocalEndpoint implements AutoCloseable {
     }
 
     /**
-     * Waits until the deployment has a primary to which this address does not lead, and moves the address there.
+     * Waits for a failover to a node that is not among this endpoint's servers, and points the endpoint at that node.
      *
      * @return the new primary
-     * @throws LocalRedisException when there is none within a minute
+     * @throws LocalRedisException when there is no new primary within a minute
      */
     public LocalServer moveToNewPrimary(LocalDeployment deployment) {
         List<LocalServer> newPrimary = new ArrayList<>();
@@ -250,7 +256,7 @@ public final class LocalEndpoint implements AutoCloseable {
             return this;
         }
 
-        /** Closes the connection at these commands, without a reply, once the earlier ones are answered. */
+        /** Closes the connection, without a reply, when it receives one of these commands. Earlier commands are answered first. */
         public Plan closeAt(String... commands) {
             rules.disconnectingCommands.addAll(normalizeCommands(commands));
             return this;
@@ -268,7 +274,7 @@ public final class LocalEndpoint implements AutoCloseable {
                     .toList();
         }
 
-        /** Lets INFO and ROLE name ports where nothing listens: for a primary's replicas, and for a replica's primary. */
+        /** Makes INFO and ROLE report unreachable ports for a primary's replicas, and for a replica's primary. */
         public Plan hideReplicas(boolean on) {
             rules.hidesNodes = on;
             return this;

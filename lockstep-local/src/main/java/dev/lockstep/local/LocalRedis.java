@@ -85,7 +85,7 @@ public final class LocalRedis {
     boolean tls;
     List<String> config = new ArrayList<>();
 
-    /** The earlier port of each server, by its name. */
+    /** The ports to reuse from an earlier deployment, by server name. */
     final Map<String, Integer> previousPorts = new HashMap<>();
 
     private LocalRedis() {}
@@ -133,7 +133,7 @@ public final class LocalRedis {
         return this;
     }
 
-    /** How many Sentinels must miss the primary before a failover; a majority must agree to it in any case. */
+    /** How many Sentinels must consider the primary down to start a failover. A majority must still authorize it. */
     public LocalRedis quorum(int count) {
         quorum = requireInRange(1, 100, count, "quorum");
         return this;
@@ -174,10 +174,9 @@ public final class LocalRedis {
     }
 
     /**
-     * The user that replaces the default user for all callers of the data nodes: the deployment itself, replicas, Sentinels, and
-     * clients that take {@link LocalDeployment#uri}. It may do everything, unless a line of {@link #config} or an {@code aclfile}
-     * defines it. So the default user can be off, as production often
-     * has it: {@code user("app", "secret").config("user", "default off")}.
+     * Sets the ACL user for all connections to the data nodes: from the deployment itself, replicas, Sentinels, and clients that use
+     * {@code LocalDeployment.uri()}. The user has all permissions, unless a {@code config} line or an {@code aclfile} defines it. This
+     * allows disabling the default user, as is common in production: {@code user("app", "secret").config("user", "default off")}.
      */
     public LocalRedis user(String name, String secret) {
         user = new Login(requireUnquotedToken("user name", name), requireUnquotedToken("password", secret));
@@ -197,9 +196,9 @@ public final class LocalRedis {
     }
 
     /**
-     * The port of the first Sentinel, of the first node of a cluster, or of the standalone server; further Sentinels, or nodes of the
-     * cluster, take the following ports. Data nodes beside Sentinels take free ports, and so does the cluster bus. If no port is set,
-     * or 0, all servers do.
+     * Sets the port of the first Sentinel, the first cluster node, or the standalone server. Further Sentinels or cluster nodes use the
+     * following ports. The data nodes of a Sentinel deployment and the cluster bus use free ports. With 0, the default, all servers use
+     * free ports.
      */
     public LocalRedis port(int first) {
         port = requireInRange(0, 65_535, first, "port");
@@ -224,8 +223,8 @@ public final class LocalRedis {
     }
 
     /**
-     * How long a Sentinel waits for a reply before it marks a node as down; 1.5 s if not set. After a failover, a Sentinel may take 1
-     * s to connect to the new primary. With a value that low, it may mark the new primary as down at once, and replace it.
+     * Sets how long a Sentinel waits for a reply before it marks a node as down; 1.5 s by default. Avoid values of 1 s or less: a Sentinel
+     * may need that long to connect to a new primary, and could then fail over again at once.
      */
     public LocalRedis downAfter(Duration time) {
         downAfter = time;
@@ -266,8 +265,8 @@ public final class LocalRedis {
     }
 
     /**
-     * Puts a proxy before each server, so that {@link LocalDeployment#link links} can be cut and slowed. Off if not set:
-     * then nothing stands between the application and the servers. Needs Linux.
+     * Puts a proxy in front of each server, so that a test can cut or delay its network traffic with {@code LocalDeployment.link}. Off by
+     * default. Requires Linux.
      */
     public LocalRedis links(boolean on) {
         links = on;
@@ -281,8 +280,8 @@ public final class LocalRedis {
     }
 
     /**
-     * A line of redis.conf for the data nodes. It replaces what the deployment would write under that name; for example
-     * {@code config("appendonly", "no")} gives up {@link LocalServer#restart} with data.
+     * Adds a line to the data nodes' redis.conf, replacing the deployment's own value for that directive. Note that with
+     * {@code config("appendonly", "no")}, a restarted server no longer keeps its data.
      */
     public LocalRedis config(String name, String value) {
         if (!name.matches("[a-z0-9-]+") || value.isBlank() || value.chars().anyMatch(c -> c < ' ')) {
@@ -307,7 +306,7 @@ public final class LocalRedis {
         return startOnPorts(Map.of());
     }
 
-    /** Starts servers on the ports that those of the same names had before, as far as they are free. */
+    /** Starts the deployment, reusing the given port for each server name if that port is still free. */
     LocalDeployment startOnPorts(Map<String, Integer> portsByName) {
         LocalRedis plan = copy();
         plan.previousPorts.putAll(portsByName);
@@ -413,7 +412,10 @@ public final class LocalRedis {
         return value;
     }
 
-    /** Sentinel writes these values into its file without quotes, so only those that need none survive its restart. */
+    /**
+     * Rejects a value that would need quoting. Sentinel rewrites its configuration without quotes, so such a value would not survive a
+     * restart.
+     */
     private static String requireUnquotedToken(String settingName, String token) {
         if (!token.matches("[!-~&&[^\"'\\\\]]{1,512}")) {
             throw new IllegalArgumentException(

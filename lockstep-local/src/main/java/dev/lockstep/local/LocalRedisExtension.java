@@ -59,7 +59,7 @@ public final class LocalRedisExtension
         this.builder = builder;
     }
 
-    /** Any deployment. */
+    /** Creates an extension that runs the deployment which the builder describes. */
     public static LocalRedisExtension running(LocalRedis builder) {
         return new LocalRedisExtension(builder);
     }
@@ -79,17 +79,18 @@ public final class LocalRedisExtension
         return running(LocalRedis.cluster());
     }
 
-    /** Gives every test a deployment of its own, which its faults cannot spoil for the next. */
+    /** Starts a new deployment for every test, so that one test's faults cannot affect the next test. */
     public LocalRedisExtension freshForEachTest() {
         freshPerTest = true;
         return this;
     }
 
     /**
-     * Keeps one deployment for all classes that share this extension. Use it for a static field of a base class whose subclasses also
-     * share connections: Spring, for example, keeps an application context and its port from one class to the next. The deployment
-     * starts on first use and ends with the JVM, however that ends. Frameworks keep their contexts that long, and build tools may
-     * start JUnit several times in one JVM.
+     * Keeps one deployment for all classes that share this extension through a static field of a base class. Use it when those classes also
+     * share connections, as with Spring's cached application context.
+     *
+     * <p>The deployment starts on first use, and stops only when the JVM exits or is killed. Frameworks keep their contexts that long, and
+     * build tools may start JUnit several times in one JVM.
      */
     public LocalRedisExtension forTheWholeRun() {
         keptForWholeRun = true;
@@ -111,6 +112,7 @@ public final class LocalRedisExtension
         return freshPerTest ? currentTestDeployment() : sharedDeployment();
     }
 
+    /** Returns the deployment of the only running test or, with parallel tests, of the test on the calling thread. */
     private LocalDeployment currentTestDeployment() {
         List<TestDeployment> running = List.copyOf(deploymentsByTest.values());
         for (TestDeployment candidate : running) {

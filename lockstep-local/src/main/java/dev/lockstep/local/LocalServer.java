@@ -20,9 +20,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One data node or Sentinel of a deployment. It keeps its name, port and folder when its process is killed and started again.
+ * One Redis data node or Sentinel of a local test deployment, which a test can kill, freeze and restart. It keeps its name, port and folder
+ * across restarts.
  *
- * <p>Thread-safe. Faults of one server happen one after another.
+ * <p>Thread-safe. Concurrent faults of one server are serialized.
  */
 public final class LocalServer {
     private static final Logger LOG = LoggerFactory.getLogger(LocalServer.class);
@@ -35,8 +36,14 @@ public final class LocalServer {
 
     private final ServerSpec spec;
     private final ServerBinary binary;
+    /** Kills the server's process if this JVM dies. */
     private final ProcessReaper reaper;
+    /**
+     * The proxies that inject network faults on the announced ports; empty if the deployment has none. They listen only while the process
+     * is alive.
+     */
     private final List<NodeProxy> proxies;
+
     private volatile @Nullable ServerProcess process;
     /** The last process that {@link #kill} ended, whose exit is expected. */
     private long killedPid;
@@ -68,7 +75,7 @@ public final class LocalServer {
         return spec.ports().announced();
     }
 
-    /** The port on which the process itself listens. A connection to it bypasses any link and its faults. */
+    /** The port on which the process itself listens. A connection to it bypasses the proxy and any injected network faults. */
     public int directPort() {
         return spec.ports().direct();
     }
@@ -96,7 +103,7 @@ public final class LocalServer {
     synchronized void start(Deadline deadline) {
         try {
             if (!Files.isDirectory(spec.folder())) {
-                Files.createDirectory(spec.folder()); // not its parent, which may be gone for good by now
+                Files.createDirectory(spec.folder()); // never recreate the parent, which close() may have deleted
             }
             spec.conf().write(spec.confFile());
         } catch (IOException e) {
@@ -205,9 +212,10 @@ public final class LocalServer {
     }
 
     /**
-     * Starts the server again without its data, after killing it if it is alive. A data node keeps its configuration (which primary it
-     * follows), and a node of a cluster its identity, slots and knowledge of the others too ({@code nodes.conf}), as when only the
-     * volume with the data is lost; a Sentinel forgets all it learnt.
+     * Restarts the server without its data, after killing it if it is alive. This simulates the loss of the data volume.
+     *
+     * <p>A data node keeps its configuration, including which primary it replicates. A cluster node also keeps its {@code nodes.conf}. A
+     * Sentinel returns to its initial configuration.
      */
     public synchronized void restartEmpty() {
         restartEmpty(List.of());
@@ -275,8 +283,8 @@ public final class LocalServer {
     }
 
     /**
-     * Sends one command on a connection of its own, bypassing any link and its faults. (So WAIT here waits for nothing: the connection
-     * has written nothing.)
+     * Sends one command on a new connection, bypassing any injected network faults. WAIT is useless here, because that connection has
+     * written nothing.
      *
      * @return a String, a Long, a List of these, or null
      * @throws LocalRedisException when the server answers with an error, or not within 5 s

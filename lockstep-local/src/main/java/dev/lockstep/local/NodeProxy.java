@@ -21,11 +21,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A single-threaded NIO proxy for one port, in front of a test server or as a {@link LocalEndpoint}, through which network faults are
- * injected.
+ * The single-threaded NIO event loop of a TCP proxy in front of a test Redis server. It accepts clients on one port, and calls {@code pump}
+ * on each connection that has work. That call forwards the available bytes, subject to injected faults such as latency, and returns when it
+ * must next be called, as a {@code System.nanoTime} value.
  *
- * <p>It behaves like the server's own address: while the server is dead it does not listen, and a connection's close is passed on; while
- * the server is frozen it accepts connections and its buffers fill up. Other threads only set {@link LinkFaults} and submit tasks.
+ * <p>To clients, the port behaves like the server's own. While the server is dead, it refuses connections. While the server is frozen, it
+ * accepts connections and its buffers fill up. A close by either side is passed on.
+ *
+ * <p>Other threads only change the fault settings and submit tasks.
  */
 final class NodeProxy implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeProxy.class);
@@ -155,6 +158,7 @@ final class NodeProxy implements AutoCloseable {
         void run() throws IOException;
     }
 
+    /** Runs the task on the proxy's thread, and waits until the task has run or that thread has ended. */
     private void runInLoop(Task task) throws IOException {
         CompletableFuture<@Nullable IOException> done = new CompletableFuture<>();
         tasks.add(() -> {
@@ -208,7 +212,10 @@ final class NodeProxy implements AutoCloseable {
         }
     }
 
-    /** Services the connections that are ready or due. Returns when the next delayed bytes are due, or Long.MAX_VALUE. */
+    /**
+     * Pumps the connections that are ready or due. Returns the time at which the next connection is due, or {@code Long.MAX_VALUE} if none
+     * is.
+     */
     private long pumpConnections(boolean pumpAll) {
         Set<ProxyConnection> ready = new LinkedHashSet<>();
         for (SelectionKey key : selector.selectedKeys()) {

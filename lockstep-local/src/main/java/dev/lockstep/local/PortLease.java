@@ -9,12 +9,13 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * A port of 127.0.0.1 that stays ours while its server is down.
+ * Reserves a port of 127.0.0.1 for a test server, even while that server is down. A killed node must be able to restart on its port. No
+ * other server may use the port meanwhile, because a Sentinel would mistake it for the node.
  *
- * <p>A killed node must be able to come back on its port, and until then no other server may answer there: a Sentinel would mistake
- * that server for its node. So on Linux a socket that is bound but never listens stays on the port. It refuses callers, it lets a
- * server that sets SO_REUSEADDR (as redis-server does) listen beside it, and it makes the port look taken to every other search for a
- * free one. Free ports are taken from below the range from which operating systems pick the ports of outgoing connections.
+ * <p>On Linux, the reservation is a socket that is bound but never listens. Connections to it are refused, and searches for a free port
+ * skip it. A server that sets SO_REUSEADDR, as redis-server does, can still listen on the port.
+ *
+ * <p>Free ports are chosen below the operating system's ephemeral port range.
  */
 final class PortLease implements AutoCloseable {
     /** The offset of a cluster node's bus port from its data port, on servers that cannot configure the bus port. */

@@ -19,18 +19,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The owner of a deployment's processes and folder, which ends both even if this JVM is killed.
+ * Kills the server processes of a local test deployment and removes its temporary folder, even if this JVM gets SIGKILL.
  *
- * <p>A JVM that gets SIGKILL runs no more code, so something else must outlive it. Two small shells do. Each has its own session, so
- * that a signal to the JVM's process group does not reach it, and ignores INT, TERM and HUP. Each reads a pipe from the JVM. Every
- * line is the whole list of live servers as {@code pid:start} pairs, and the last line counts. End-of-file means that the JVM is gone.
- * The shell then kills every listed process whose start time still matches, since process ids are reused. It waits until they are
- * dead, and removes the folder if it is temporary. SIGKILL also ends a process frozen by SIGSTOP.
+ * <p>A killed JVM runs no shutdown hooks, so a watchdog shell (a "guardian" in messages) does the cleanup:
  *
- * <p>There are two shells so that one survives when the JVM and the other are killed at once; the JVM replaces a shell that dies.
- * {@link #close} uses the same mechanism: it closes the pipes and waits. A server is started only after its process id is in the pipes
- * (see {@link ServerProcess}), and the folder is made only after the shells run, so there is no moment at which a server or folder
- * exists that no shell knows.
+ * <ol>
+ *   <li>Whenever the set of servers changes, the JVM writes the full list to the shell's stdin, as one line of {@code pid:start} pairs.
+ *   <li>The shell reads until end-of-file, which means that the JVM has died or called {@code close}.
+ *   <li>It sends SIGKILL, which also ends a frozen process, to each process in the last line. It checks the start time first, because
+ *       process IDs are reused.
+ *   <li>It waits until they are dead, and removes the folder if that is temporary.
+ * </ol>
+ *
+ * <p>The shell has its own session and ignores INT, TERM and HUP, so signals to the JVM's process group do not end it. Two shells run, in
+ * case one is killed together with the JVM, and the JVM replaces a shell that dies. The folder is created only after the shells run, and a
+ * server starts only after its process ID is registered, so neither can leak.
  */
 final class ProcessReaper implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ProcessReaper.class);

@@ -11,13 +11,19 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The protocol state of one client connection through a simulated Redis proxy or managed service. It matches replies to requests, rewrites
- * both according to the {@link EndpointRules}, and tracks the connection state that must be replayed on another server. It does no I/O.
+ * The protocol state of one client connection through a simulated Redis proxy or managed service. It does no I/O, and has three jobs:
+ *
+ * <ul>
+ *   <li>It matches replies to requests in order, allowing for Pub/Sub pushes and CLIENT REPLY.
+ *   <li>It applies the service's {@code EndpointRules}, which may refuse a command, disconnect the client, or rewrite INFO and ROLE.
+ *   <li>It records the login, connection settings and subscriptions, and replays them if the server is replaced while the client stays
+ *       connected. A transaction cannot be replayed, so its EXEC is made to fail.
+ * </ul>
  */
 final class ProxySession {
     /**
-     * Sent instead of a refused command. The server's own error keeps the refusal's place among the replies, and aborts an open transaction
-     * as any unknown command does.
+     * A command that Redis does not know, sent to provoke an error. It stands in for a refused command: the server's error arrives at the
+     * right position among the replies, and is then replaced by the refusal. Inside MULTI, it also makes EXEC fail.
      */
     private static final Request UNKNOWN_COMMAND = Request.of("refused-by-the-endpoint");
 
@@ -151,7 +157,8 @@ final class ProxySession {
     /** Handles a reply or a push from the server. */
     void onReply(Frame frame) throws ProtocolException {
         PendingRequest head = pending.peek();
-        // pushType is empty for an ordinary reply, and otherwise MESSAGE, SUBSCRIBE, etc.
+        // trackPush() updates the subscriptions. It returns "" for an ordinary reply, and otherwise MESSAGE,
+        // SUBSCRIBE, etc.
         String pushType = subscriptions.trackPush(
                 frame, head == null ? "" : head.request().name());
         // Pass on a frame that answers no pending request, such as a Pub/Sub message.
@@ -182,6 +189,10 @@ final class ProxySession {
         pending.clear();
     }
 
+    /**
+     * Updates the connection state from a reply, and returns the reply as the client should see it. A command inside a transaction is
+     * processed only when EXEC returns its result.
+     */
     @SuppressWarnings("ReferenceEquality") // a later MULTI is equal, but another transaction
     private Frame processReply(Request request, Frame frame) throws ProtocolException {
         List<Request> transaction = queuedCommands;

@@ -35,10 +35,10 @@ public final class SampleLoad {
             "redis.call('LTRIM', KEYS[2], 0, 9) return redis.call('RPOPLPUSH', KEYS[1], KEYS[2])";
 
     /**
-     * One command.
+     * One Redis command.
      *
      * @param words its name and its arguments
-     * @param key the one of its words whose slot decides the node
+     * @param key the key by which a cluster client routes it
      */
     public record Command(List<String> words, String key) {
         public Command {

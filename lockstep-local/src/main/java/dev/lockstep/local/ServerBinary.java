@@ -106,7 +106,7 @@ record ServerBinary(Path path, String version) {
         return new ServerBinary(path.toAbsolutePath(), version.group(1) + " " + version.group(2));
     }
 
-    /** Blames the file's mode only if the mode lacks the execute permission. */
+    /** Explains why the file cannot be executed. Suggests chmod only if the file has no execute permission at all. */
     private static String whyItCannotBeRun(Path path) {
         try {
             if (PosixFilePermissions.toString(Files.getPosixFilePermissions(path))

@@ -20,7 +20,9 @@ final class ServerFactory implements AutoCloseable {
     private final LocalRedis settings;
     private final ServerBinary binary;
     private final Path folder;
+    /** Kills the servers and removes a temporary folder, on close or when this JVM dies. */
     private final ProcessReaper reaper;
+
     private final List<PortLease> leases = new CopyOnWriteArrayList<>();
     /** The proxies that inject network faults; null if the deployment runs without proxies. */
     private final @Nullable Network network;
@@ -43,6 +45,7 @@ final class ServerFactory implements AutoCloseable {
         } catch (IOException e) {
             throw new LocalRedisException("Cannot make the folder " + folder, e);
         }
+        // sentinelOwner is another deployment whose Sentinels this deployment shares.
         if (settings.sentinelOwner != null) {
             certificates = settings.sentinelOwner.certificates(); // the Sentinels trust no other authority
         } else if (settings.tls) {
@@ -66,7 +69,7 @@ final class ServerFactory implements AutoCloseable {
         return startServer(name, fixedPort, deadline, ports -> sentinelConf(name, ports, primary));
     }
 
-    /** Tries another port if a different process takes the free one first. */
+    /** Starts a server. If another process takes a randomly chosen port first, retries with a new port. */
     private LocalServer startServer(
             String name, int fixedPort, Deadline deadline, Function<Ports, ServerConfig> confForPorts) {
         for (int attempt = 1; ; attempt++) {
@@ -102,6 +105,7 @@ final class ServerFactory implements AutoCloseable {
         boolean sentinel = name.startsWith("sentinel");
         Ports ports = allocatePorts(name, fixedPort);
         Login login = sentinel ? settings.sentinelLogin() : settings.login();
+        // The endpoint holds the connection settings for this JVM's own commands to the server.
         Endpoint endpoint =
                 new Endpoint(ports.direct(), login, certificates == null ? null : certificates.socketFactory());
         boolean fastPolling = sentinel && settings.quickDemotion && !binary.isBefore7();
@@ -171,8 +175,14 @@ final class ServerFactory implements AutoCloseable {
         return lease.port();
     }
 
+    /**
+     * Builds the configuration that data nodes and Sentinels share. All {@code add} variants write a directive; they differ in whether and
+     * how test reports list it.
+     */
     private ServerConfig commonConf(String name, Ports ports) {
         ServerConfig conf = new ServerConfig().addPerServer("dir", folder.resolve(name));
+        // With proxies, each server connects from its own loopback address, so that a proxy can identify the calling
+        // server.
         if (network == null) {
             conf.add("bind", "127.0.0.1");
         } else if (binary.isBefore7()) {

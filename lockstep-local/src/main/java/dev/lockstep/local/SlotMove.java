@@ -10,20 +10,25 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * The move of slots from one primary of a cluster to another, key by key under load, as redis-cli reshards.
+ * Moves slots between two primaries of a local test cluster, key by key and under load, as redis-cli does when it reshards.
  *
- * <p>A moving slot is importing at its target and migrating at its source. The source answers for the keys that it still has, and
- * redirects callers to the target for other keys ({@code ASK}). After the last key, the move assigns the slot on the target, then on
- * the source, then on every other primary that answers. The cluster bus informs the remaining nodes.
+ * <p>Each slot is set to IMPORTING on the target and MIGRATING on the source, which then answers {@code ASK} for keys that it no longer
+ * has. After the last key has moved, the slot is assigned on the target, then on the source, then on every other responding primary. The
+ * cluster bus informs the remaining nodes.
  *
  * <p>A move that failed or was stopped leaves at most one slot half moved. To complete it, move the same slots between the current
- * primaries of the same two shards: finished slots are skipped, and the half-moved slot continues. Until then, the target refuses
- * every key if the source was replaced and the cluster demands full coverage, because it does not learn of the new owner. If a
- * failover brought a key back to its source, the source's copy wins, since callers see that one. Whatever Redis itself loses when
- * nodes die during a move is lost here too. A target that died before its replica heard of new slots comes back as a separate primary
- * of those slots: move them from there.
+ * primaries of the same two shards; finished slots are skipped. If a node dies during a move:
  *
- * <p>One thread runs the move. Any thread may call {@link #stop} and {@link #moved}.
+ * <ul>
+ *   <li>After a failover of the source, the target does not learn the slot's new owner. If the cluster requires full coverage, the target
+ *       refuses all keys until the move is repeated.
+ *   <li>If a failover restores a moved key on the source, that copy overwrites the target's, because clients see the source's copy.
+ *   <li>If the target dies before its replica learns of the new slots, it returns as a separate primary of those slots. Move them from that
+ *       node.
+ *   <li>Data that Redis itself loses is not recovered.
+ * </ul>
+ *
+ * <p>One thread runs the move. Any thread may call {@code stop} and {@code moved}.
  */
 public final class SlotMove {
     private static final Duration CLUSTER_WAIT_TIMEOUT = Duration.ofSeconds(5);
@@ -66,7 +71,7 @@ public final class SlotMove {
         stopped = true;
     }
 
-    /** How many of the slots this move has found or brought to their target. */
+    /** The number of slots completed so far, including slots that the target already owned. */
     public int moved() {
         return moved.get();
     }
@@ -79,9 +84,9 @@ public final class SlotMove {
     /**
      * Moves the slots, one after another.
      *
-     * @return whether all have arrived; false when {@link #stop} was called, or the thread was interrupted (it still is)
-     * @throws LocalRedisException when the source or the target does not answer, or refuses; the message says which, at
-     *     which slot. Moving the same slots again completes it, with the primaries that the two shards have then
+     * @return true if all slots have moved; false if {@code stop} was called or the thread was interrupted, whose interrupt flag stays set
+     * @throws LocalRedisException when the source or the target fails or does not answer; the message names the node and the slot. To
+     *     complete the move, repeat it between the current primaries of the two shards
      */
     public boolean run() {
         moved.set(0);
@@ -89,6 +94,7 @@ public final class SlotMove {
         if (!awaitClusterUp()) {
             return false;
         }
+        // Skip the slots that all responding nodes already assign to the target, and that are no longer migrating.
         BitSet arrived = cluster.stableSlotsOf(to);
         try (Peers peers = new Peers()) {
             // The last slot that still has to move; -1 if there is none.
@@ -165,7 +171,10 @@ public final class SlotMove {
         return true;
     }
 
-    /** The connections of one run. */
+    /**
+     * The connections to the primaries for one run. On each, {@code call} waits for the reply, while {@code send} only pipelines the
+     * command.
+     */
     private final class Peers implements AutoCloseable {
         private final SlotPeer source;
         private final SlotPeer target;

@@ -26,6 +26,7 @@ public final class CacheSpec<V> {
     private static final Duration MAX_BOUND = Duration.ofHours(1);
     private static final Duration MAX_DURATION = Duration.ofDays(365);
 
+    /** The durations of a cache. {@code maxLoad} is set by {@code longestLoad()}, and {@code maxWait} by {@code waitForOthers()}. */
     private record Times(
             Duration expiry, Duration absence, Duration maxLoad, Duration maxWait, Duration refreshAhead) {}
 
@@ -34,7 +35,9 @@ public final class CacheSpec<V> {
     private final Times times;
     private final @Nullable NearSpec near;
     private final boolean bypass;
+    /** Whether the loader may run on a database replica; null if the user has not chosen. */
     private final @Nullable Boolean replicas;
+
     private final @Nullable FollowSpec followSpec;
 
     private CacheSpec(
@@ -103,8 +106,8 @@ public final class CacheSpec<V> {
     }
 
     /**
-     * How long a load may take for its value to be kept, from 1 ms to a year; a minute if not set. If a process dies while it
-     * loads, nobody else fills the key for 5 seconds, or for this time if it is shorter.
+     * The maximum duration of a load whose value is still cached, from 1 ms to a year; a minute if not set. If a process dies while it
+     * loads a key, no other process caches that key for 5 seconds, or for this time if it is shorter.
      */
     public CacheSpec<V> longestLoad(Duration time) {
         return with(new Times(
@@ -129,10 +132,10 @@ public final class CacheSpec<V> {
     }
 
     /**
-     * Reloads a value that is read within this time before its expiry. Readers still get the present value, so none waits for the
+     * Reloads a value that is read within this time before its expiry. Readers still get the current value, so they do not wait for the
      * database. Only one process reloads it, in the background. Off if not set, or zero.
      *
-     * @param before less than nine tenths of the {@link #expiry}. A value that stays no longer than this is not refreshed
+     * @param before less than nine tenths of the {@link #expiry}. A value whose TTL is at most this time is not refreshed
      */
     public CacheSpec<V> refreshAhead(Duration before) {
         return with(new Times(
@@ -144,16 +147,17 @@ public final class CacheSpec<V> {
     }
 
     /**
-     * Keeps values in this JVM, too, in front of Redis: for values that are read often and changed seldom. A hit contacts no server
-     * and {@linkplain ValueCodec#isShareable by default} returns the same object, so callers must not change it.
+     * Adds a near cache, which keeps values in this JVM, in front of Redis. Use it for values that are read often and changed seldom. A hit
+     * contacts no server and {@linkplain ValueCodec#isShareable by default} returns the same object, so callers must not change it.
      *
-     * <p>With {@link Agreement#NEVER_OLDER} every transaction that changes this cache waits for {@code lease} before its commit, in
-     * whatever process, and hits begin about a second after the cache was made. With {@link Agreement#SOON_EQUAL} other processes may
-     * show an older value for so long after {@link ReadThrough#changed} has returned.
+     * <p>The <em>lease</em> is how long a near cache may still serve a key after its deletion in Redis. With {@link Agreement#NEVER_OLDER},
+     * every transaction that changes this cache, in any process, therefore waits for the lease before its commit. Hits then begin about a
+     * second after the cache was created. With {@link Agreement#SOON_EQUAL}, other processes may return an older value for one lease after
+     * {@link ReadThrough#changed} has returned.
      *
-     * @param maxEntries the most entries; the cache prefers those that are read often
-     * @param lease from 20 to 50 ms, or to a minute with {@link Agreement#SOON_EQUAL}. The client probes Redis twice in that time;
-     *     without a reply, reads go to Redis again
+     * @param maxEntries the maximum number of entries; the cache prefers entries that are read often
+     * @param lease from 20 to 50 ms, or to a minute with {@link Agreement#SOON_EQUAL}. The client probes Redis twice in that time; without
+     *     a reply, reads go to Redis again
      */
     public CacheSpec<V> near(long maxEntries, Duration lease) {
         NearCacheSpec.entries(maxEntries).lease(lease); // called only to validate the arguments

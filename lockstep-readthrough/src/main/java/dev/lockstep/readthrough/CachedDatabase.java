@@ -53,9 +53,11 @@ public final class CachedDatabase implements AutoCloseable {
     private final Lockstep redis;
     private final DataSource dedicatedSource;
     private final TimeAndRandom timeAndRandom;
+    /** Checks that the application's connections read committed data from the database's primary. */
     private final ConnectionChecks connectionChecks = new ConnectionChecks(this::gateVerifier, System::nanoTime);
+
     private final CacheFactory cacheFactory;
-    /** Null until the first never-older cache is created. */
+    /** Takes the database locks of writers, and holds the gate. Null until the first never-older cache is created. */
     private volatile @Nullable WriterTransactions transactions;
 
     private volatile boolean redisAccepted;
@@ -64,6 +66,7 @@ public final class CachedDatabase implements AutoCloseable {
         this.redis = redis;
         this.dedicatedSource = requireNotTransactionAware(dedicatedSource);
         AtomicLong count = new AtomicLong();
+        // A unique ID is this random prefix plus a counter. Setting bit 96 gives the prefix a fixed length.
         String processId = new BigInteger(96, new SecureRandom()).setBit(96).toString(Character.MAX_RADIX);
         timeAndRandom = new TimeAndRandom(
                 System::nanoTime,
@@ -92,9 +95,9 @@ public final class CachedDatabase implements AutoCloseable {
     }
 
     /**
-     * The SQL that creates the tables for {@link Agreement#NEVER_OLDER} in this kind of database. It may run repeatedly. As
-     * files, for tools that migrate databases, the same texts are on the class path: {@code postgresql.sql}, {@code mysql-2.sql}
-     * (for MariaDB, too) and {@code h2.sql} in {@code dev/lockstep/readthrough}.
+     * Returns the SQL that creates the tables for {@link Agreement#NEVER_OLDER} in this kind of database. It may run repeatedly. For
+     * migration tools, the same SQL is on the class path: {@code postgresql.sql}, {@code mysql-2.sql} (also for MariaDB) and {@code h2.sql}
+     * in {@code dev/lockstep/readthrough}.
      *
      * @throws SQLException if the database cannot be reached, or is not supported
      */
@@ -117,8 +120,8 @@ public final class CachedDatabase implements AutoCloseable {
     }
 
     /**
-     * Says where and as whom this process reads the database's log, for caches that {@linkplain CacheSpec#follow follow} it. Call it
-     * before the first of them is made. What is null is taken from the DataSource.
+     * Sets the URL and credentials with which this process reads the database's change log, for caches that {@linkplain CacheSpec#follow
+     * follow} it. Call it before creating the first such cache. For a null argument, the DataSource's setting is used.
      *
      * @param url a JDBC address that leads straight to the primary, without a pooler
      */
@@ -128,8 +131,9 @@ public final class CachedDatabase implements AutoCloseable {
     }
 
     /**
-     * Limits the WAL that this process's replication slot may retain on PostgreSQL; 1 GB by default. Above it the follower drops the
-     * slot, logs why, and creates another. Until that one is ready, values of followed caches expire after their bound.
+     * Limits the WAL that this process's replication slot may retain on PostgreSQL; 1 GB by default. Above the limit, the process drops the
+     * slot, logs why, and creates another. Until the new slot is ready, caches that follow the change log keep values only for their
+     * staleness bound.
      *
      * @throws IllegalArgumentException if it is less than 16 MB
      */
@@ -139,12 +143,14 @@ public final class CachedDatabase implements AutoCloseable {
     }
 
     /**
-     * Checks that Redis shows its replication history, which {@link Agreement#NEVER_OLDER} needs. Creating such a cache calls this.
+     * Checks that Redis reports its replication ID, which {@link Agreement#NEVER_OLDER} needs to detect failovers. Creating such a cache
+     * calls this method.
      *
-     * <p>If Redis has never answered, this waits for up to two seconds, and then passes, so that an application can start without Redis.
-     * Once it has passed, it always does. Should Redis turn out to have no history, never-older caches read from the database.
+     * <p>If Redis has never answered, the check waits for up to two seconds and then passes, so that an application can start without
+     * Redis. A check that has passed is not repeated. If Redis later turns out to hide its replication ID, never-older caches read from the
+     * database.
      *
-     * @throws DatabaseException if Redis shows no history, as some managed services and proxies do
+     * @throws DatabaseException if Redis hides its replication ID, as some managed services and proxies do
      */
     public void checkRedis() throws DatabaseException {
         if (redisAccepted) {
@@ -168,13 +174,13 @@ public final class CachedDatabase implements AutoCloseable {
     }
 
     /**
-     * A cache of this database.
+     * Creates a cache of this database.
      *
-     * @param name begins its keys in Redis, and is the same in every process that shares it
-     * @param loader reads what is missing
-     * @throws IllegalArgumentException if two settings do not fit together
-     * @throws SQLException if the cache is never-older, and the database cannot be reached, is not supported, or lacks a table
-     *     or a right, if its log cannot be followed as the spec asks, or if {@link #checkRedis} fails; the message says which, and what to do
+     * @param name the prefix of its Redis keys; the same in every process that shares the cache
+     * @param loader reads missing values from the database
+     * @throws IllegalArgumentException if two settings conflict
+     * @throws SQLException for a never-older cache: if the database is unreachable or unsupported, a table or privilege is missing, the
+     *     change log cannot be followed as specified, or {@link #checkRedis} fails. The message says what to do
      */
     public <K, V> ReadThrough<K, V> cache(String name, Loader<K, V> loader, CacheSpec<V> spec) throws SQLException {
         return createCache(name, name, loader, spec);
@@ -196,10 +202,11 @@ public final class CachedDatabase implements AutoCloseable {
     }
 
     /**
-     * A cache whose callers load by themselves what is missing: by {@link ReadThrough#lookUp}, not by {@link ReadThrough#get}.
+     * Creates a cache without a loader. Callers use {@link ReadThrough#lookUp} instead of {@link ReadThrough#get}, and load missing values
+     * themselves.
      *
-     * @param name begins its keys in Redis, and is the same in every process that shares it
-     * @throws IllegalArgumentException if two settings do not fit together
+     * @param name the prefix of its Redis keys; the same in every process that shares the cache
+     * @throws IllegalArgumentException if two settings conflict
      * @throws SQLException as {@link #cache(String, Loader, CacheSpec)} does
      */
     public <K, V> ReadThrough<K, V> cache(String name, CacheSpec<V> spec) throws SQLException {
@@ -231,7 +238,8 @@ public final class CachedDatabase implements AutoCloseable {
     }
 
     /**
-     * Begins a check of the connections that one load, or any other work of the application, takes.
+     * Creates a check of whether the connections of one cache load, or of other work, lead to the database's primary. The check can discard
+     * connections to other servers, so that the pool opens new ones.
      *
      * @param mayWantReplica whether to discard only connections to former primaries, and accept replicas. Implied while there is no
      *     never-older cache
@@ -253,6 +261,7 @@ public final class CachedDatabase implements AutoCloseable {
         return connectionChecks.allReadsReachPrimary();
     }
 
+    /** Returns the verifier that compares a connection's server with the server of the gate; null while there is no gate. */
     private @Nullable PrimaryVerifier gateVerifier() {
         WriterTransactions current = transactions;
         return current == null ? null : current.gate().primaryVerifier();

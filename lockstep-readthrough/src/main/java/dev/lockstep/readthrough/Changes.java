@@ -36,7 +36,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Changes {
 
-    /** The Redis keys to delete, by cache and then by the ID of the database lock that covers their namespace. */
+    /**
+     * The Redis keys to delete, by cache and then by namespace (a separately clearable part of a cache). A namespace is identified by the
+     * ID of its database lock. The outer key is always {@code cache.root()}: the cache itself, not its view of one namespace.
+     */
     private final Map<ReadThrough<?, ?>, Map<Integer, Set<RedisKey>>> keysByCache = new LinkedHashMap<>();
 
     /** Adds some keys of a cache. */
@@ -68,6 +71,8 @@ public final class Changes {
         Keyspace keyspace = cache.keyspace();
         RedisKey redisKey = keyspace.valueKeyOf(key);
         Set<RedisKey> deleted = keysByLock.getOrDefault(keyspace.lockId(), Set.of());
+        // A value is outdated if its own key is deleted, if its namespace is cleared, or if a parent namespace is
+        // cleared.
         return deleted.contains(redisKey)
                 || deleted.contains(keyspace.generationKeyFor(redisKey))
                 || keyspace.parents().stream()
@@ -95,6 +100,7 @@ public final class Changes {
      */
     public Duration prepareCommit(Connection transaction) throws SQLException {
         long leaseNanos = invalidate(Objects.requireNonNull(transaction, "transaction"), true);
+        // Drop the keys from this process's near caches at once.
         keysByCache.forEach((cache, keysByLock) -> keysByLock.values().forEach(cache::evictNear));
         return Duration.ofNanos(leaseNanos);
     }
@@ -107,12 +113,14 @@ public final class Changes {
      */
     private long invalidate(@Nullable Connection transaction, boolean deferLeaseWait) throws SQLException {
         Map<Integer, List<RedisKey>> keysByLock = new HashMap<>();
+        // A lease ID is the key under which the database records a cache's near-cache lease.
         Set<Integer> leaseIds = new HashSet<>();
         List<Invalidator> invalidators = new ArrayList<>();
         for (Map.Entry<ReadThrough<?, ?>, Map<Integer, Set<RedisKey>>> entry : keysByCache.entrySet()) {
             ReadThrough<?, ?> cache = entry.getKey();
             Invalidator invalidator = cache.invalidator();
-            // Only never-older caches have an invalidator.
+            // An invalidator locks keys in the database, so that readers do not cache them, and deletes them in Redis.
+            // Only never-older caches have one.
             if (invalidator == null) {
                 continue;
             }
@@ -132,10 +140,11 @@ public final class Changes {
         if (invalidators.isEmpty()) {
             return 0;
         }
-        // Another process may use one of these namespaces as a cache. Its lease ID then equals the namespace's lock
-        // ID.
+        // Another process may have a cache with the same name as one of these namespaces. That cache's lease ID equals
+        // the namespace's lock ID, so wait for those leases too.
         leaseIds.addAll(keysByLock.keySet());
         try {
+            // On MySQL each schema has its own lock table. Wait until all readers know which table this process uses.
             for (Invalidator invalidator : invalidators) {
                 invalidator.publishLockLocation();
             }

@@ -14,11 +14,12 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Routes one cache load to the database's primary, and reports whether the primary answered it. This is for frameworks that take the load's
- * connections themselves, like the Spring Boot starter. {@link ReadThrough#get} does not need it.
+ * Routes one cache load to the database's primary, and reports whether the primary answered it. After a database failover, pooled
+ * connections may lead to a replica or to the former primary, whose stale values must not be cached. This class is for frameworks that take
+ * the load's connections themselves, like the Spring Boot starter. {@link ReadThrough#get} does not need it.
  *
- * <p>Call {@link #discards} for each connection that is borrowed or returned, {@link #prepare} before each statement, and {@link #mayKeep}
- * after the last one. Not thread-safe.
+ * <p>A load follows a cache <em>lookup</em> that missed. Call {@link #discards} for each connection that is borrowed or returned,
+ * {@link #prepare} before each statement, and {@link #mayKeep} after the last statement. Not thread-safe.
  */
 public final class PrimaryCheck {
 
@@ -38,8 +39,14 @@ public final class PrimaryCheck {
         NO_PRIMARY
     }
 
+    /**
+     * Shared by all loads of the database. Remembers each connection's last check, and provides the verifier. The verifier queries a
+     * connection's <em>origin</em>: the server that answers its reads, and that server's role.
+     */
     private final ConnectionChecks checks;
+    /** Which servers to avoid: only former primaries, or also replicas. */
     private final PrimarySearch.Goal goal;
+    /** Discards connections to such servers, and gives up if new connections lead there too. Created on first use. */
     private @Nullable PrimarySearch search;
 
     /** How often the primary had changed when the load began. */
@@ -51,7 +58,7 @@ public final class PrimaryCheck {
     /** Where the physical connections led before the load used them. */
     private final IdentityHashMap<Connection, ReadOrigin> originsBeforeLoad = new IdentityHashMap<>(2);
 
-    /** The write counts of the physical connections whose transactions were idle after the lookup. */
+    /** For each physical connection that {@code markIfIdle} found idle: how many write statements its session had run by then. */
     private final IdentityHashMap<Connection, OptionalLong> writesWhenIdle = new IdentityHashMap<>(2);
 
     /** Whether a statement ran in a transaction that makes a read/write-splitting proxy use the primary. */
@@ -109,6 +116,7 @@ public final class PrimaryCheck {
             }
             long changeCount = verifier.tracker.changeCount();
             ReadOrigin origin = verifier.originOf(connection);
+            // An unknown server may be a newly promoted primary (a successor).
             if (!allowsReplicas()) {
                 origin = verifier.checkForSuccessor(connection, origin);
             }
@@ -121,6 +129,7 @@ public final class PrimaryCheck {
             }
             originsBeforeLoad.put(physical, origin);
             checks.lastChecks.put(physical, new LastCheck(verifier, changeCount, origin));
+            // End the transaction that the queries above began.
             if (!connection.getAutoCommit()) {
                 connection.rollback();
             }
@@ -130,6 +139,10 @@ public final class PrimaryCheck {
         return false;
     }
 
+    /**
+     * Accepts a primary ({@code hasAllCommits}), a replica to which the application's DataSource evidently leads on purpose, and any other
+     * replica if replicas are allowed.
+     */
     private boolean isAcceptable(ReadOrigin origin, PrimaryVerifier verifier) {
         return origin.hasAllCommits()
                 || verifier.failedSearches.isIntendedReplica(origin.server())
@@ -248,12 +261,15 @@ public final class PrimaryCheck {
                 inconclusive |= ranUnverified && origin.kind() == ReadOrigin.Kind.SUCCESSOR;
                 inconclusive |= !predatesLookup
                         && verifier.isReadWriteSplit(); // load and check may have been routed differently
+                // Do not cache, and force a new check before this connection's next load.
                 if (origin.kind() != ReadOrigin.Kind.PRIMARY || verifier.isReadWriteSplit()) {
                     checks.lastChecks.computeIfPresent(
                             Sql.physicalConnection(connection), (any, lastCheck) -> lastCheck.outdated());
                     return false;
                 }
             }
+            // A transaction that was still idle after the lookup, and has only read since, counts as begun after the
+            // lookup.
             return outcome() == Outcome.PRIMARY
                     && checks.readsLatestCommitted(
                             connection, predatesLookup && !hasOnlyReadSinceIdle(connection), forbidsDirtyReads);
@@ -295,6 +311,7 @@ public final class PrimaryCheck {
         if (origin == null || verifier == null) {
             return Outcome.PRIMARY;
         }
+        // If a replica answered although a primary is available, the application must have chosen the replica.
         boolean isChosen = verifier.failedSearches.isIntendedReplica(origin.server())
                 || (origin.kind() != ReadOrigin.Kind.FORMER_PRIMARY && verifier.tracker.isPrimaryAvailable());
         return isChosen ? Outcome.CHOSEN_REPLICA : Outcome.NO_PRIMARY;

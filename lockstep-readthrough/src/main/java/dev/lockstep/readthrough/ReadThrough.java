@@ -59,22 +59,27 @@ public final class ReadThrough<K, V> {
     private final ReadThrough<K, V> root;
 
     /**
-     * Gives each namespace the lifetime of its generation tokens: random IDs in Redis whose deletion clears the namespace. Null if the
-     * cache has a loader.
+     * Gives the TTL of each namespace's generation tokens. A namespace is a separately clearable part of the cache. Its values are valid
+     * only while they carry a current token, a random ID in Redis, so deleting its generation keys clears it. Null if the cache has a
+     * loader.
      */
     private final @Nullable Function<Namespace, GenerationPolicy> namespacePolicies;
 
+    /** Builds the Redis keys of this object's namespace. */
     private final Keyspace keyspace;
+
     private final ReadExecutor<K, V> reads;
     private final LoadExecutor<K, V> loads;
     private final LongSupplier nanoClock;
     private final Warnings warnings;
     private final Refreshes<K, V> refreshes;
+    /** The near cache, which holds values in this JVM; null if none is configured. */
     private final @Nullable NearValues<K, V> near;
+
     private final View<String, String> redis;
     /**
-     * Invalidates keys before a commit, which a never-older cache needs. Null for a soon-equal cache, whose keys are deleted after the
-     * commit.
+     * Locks and deletes keys before a commit, so that a never-older cache returns no value older than the last commit. Null for a
+     * soon-equal (eventually consistent) cache, whose keys are deleted after the commit.
      */
     private final @Nullable Invalidator invalidator;
 
@@ -111,11 +116,12 @@ public final class ReadThrough<K, V> {
     }
 
     /**
-     * A view of this cache that reads, changes and clears only one namespace. Views share the cache's near cache and counters, and hold no
-     * other state, so create one for each call.
+     * Returns a view of this cache that reads, changes and clears only one namespace. Views share the cache's near cache and counters, and
+     * hold no other state, so create one for each call.
      *
-     * <p>If the cache {@linkplain CacheSpec#follow follows} the database's log, that invalidates only the default namespace. Values of any
-     * other expire within the staleness bound, unless the default one is its parent and all rules are {@code table(*)}.
+     * <p>If the cache {@linkplain CacheSpec#follow follows} the database's change log, the log invalidates only the default namespace.
+     * Values of other namespaces therefore expire within the staleness bound. Children of the default namespace are exempt if all rules are
+     * {@code table(*)}, since every change then clears them too.
      *
      * @throws IllegalStateException if the cache has a loader
      */
@@ -157,16 +163,16 @@ public final class ReadThrough<K, V> {
 
     /**
      * As {@link #lookUp}, for cases where a running load of the same key may itself be waiting for this caller, for example through a call
-     * to another service. After a wait has timed out, the caller's own load is timed, until its result is filled or closed. Later waits are
-     * limited to twice that time.
+     * to another service. Such a wait always times out, so the cache learns a shorter limit. After a timeout, it measures how long the
+     * caller takes to fill or close the result, and limits later waits to twice that time.
      */
     public Lookup<V> lookUpWithAdaptiveWait(K key) {
         return lookUp(key, ReadExecutor.WaitMode.ADAPTIVE);
     }
 
     /**
-     * As {@link #lookUp}, for a caller that holds a connection of the pool. It must not wait for another caller's load, which may be
-     * waiting for that connection. It then loads, too, and its value is not kept.
+     * As {@link #lookUp}, but never waits for another caller's load. Use it while holding a pooled connection, since the other load may be
+     * waiting for that connection. If another load is running, the result is a miss whose value will not be cached.
      */
     public Lookup<V> lookUpWithoutWaiting(K key) {
         return lookUp(key, ReadExecutor.WaitMode.NONE);
@@ -183,7 +189,7 @@ public final class ReadThrough<K, V> {
         return new Lookup<>(nearHit == null ? reads.peek(keyspace, key) : nearHit);
     }
 
-    /** The values of those of the keys that have one, in the order of the keys. What is missing is loaded together. */
+    /** Returns the values in the order of the keys, omitting keys that have no value. Cache misses are loaded together. */
     public Map<K, V> getAll(Collection<? extends K> keys) {
         return near == null
                 ? reads.getAll(keyspace, keys)
@@ -210,10 +216,7 @@ public final class ReadThrough<K, V> {
         invalidateBeforeCommit(transaction, keyspace.keysToDelete(List.of(key)), "changed(keys)");
     }
 
-    /**
-     * As {@link #changing(Connection, Collection)}, if a transaction changes any or all of what is cached here. Costs as much as
-     * one key, and 20 ms more.
-     */
+    /** As {@link #changing(Connection, Collection)}, but invalidates all keys. Takes 20 ms longer than invalidating one key. */
     public void changingAll(Connection transaction) throws SQLException {
         invalidateBeforeCommit(transaction, keyspace.generationKeys(), "changedAll()");
     }
@@ -231,9 +234,9 @@ public final class ReadThrough<K, V> {
     }
 
     /**
-     * Reports the keys that a transaction has changed, after its commit. That is all that {@link Agreement#SOON_EQUAL} needs. For
-     * any cache, it helps after changes that were made outside the application. A cache that is never older logs a warning the
-     * first time, since the caller may have meant {@link #changing}; {@link Changes#afterwards} logs none.
+     * Reports the keys that a transaction has changed, after its commit. That is all that {@link Agreement#SOON_EQUAL} needs. With any
+     * cache, use it after changes that were made outside the application. A never-older cache logs a warning on the first call, since the
+     * caller may have meant {@link #changing}; {@link Changes#afterwards} logs no warning.
      *
      * @throws io.lettuce.core.RedisException if Redis cannot be reached: then older values may stay until they expire
      */

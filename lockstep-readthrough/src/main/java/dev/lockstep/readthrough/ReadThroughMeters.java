@@ -89,6 +89,13 @@ public final class ReadThroughMeters implements MeterBinder {
                 .ifPresent(first -> bindFollowing(registry, first.emptyings().keySet()));
     }
 
+    /**
+     * Binds the meters of a cache that is invalidated from the database's change log. A <em>follower</em> is a process that reads the log,
+     * and a <em>proof</em> is its confirmation that it has missed no change. Cached values expire when the last proof is older than the
+     * staleness <em>bound</em>.
+     *
+     * @param causes the possible reasons for clearing (emptying) the cache
+     */
     private void bindFollowing(MeterRegistry registry, Set<String> causes) {
         gauge("follow.proof.age.seconds", current -> current.proofAge().toMillis() / 1e3)
                 .register(registry);

@@ -37,6 +37,7 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
 
     private final ConfigurableApplicationContext context;
     private final ConfigurableListableBeanFactory beans;
+    /** Advice for each misspelt or otherwise unbound {@code lockstep.*} property, by property name. */
     private final Supplier<Map<String, String>> unboundProperties;
 
     ConfigurationReport(ConfigurableApplicationContext context, UnboundProperties unbound) {
@@ -70,6 +71,7 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
     private Report report() {
         Map<String, String> caches = new TreeMap<>();
         Map<String, String> ignored = new TreeMap<>(unboundProperties.get());
+        // The cache features contribute their descriptions as EffectiveSettings beans.
         beans.getBeanProvider(EffectiveSettings.class).orderedStream().forEach(settings -> {
             settings.caches().forEach((name, text) -> caches.merge(name, text, ConfigurationReport::join));
             ignored.putAll(settings.ineffectiveProperties());
@@ -92,6 +94,7 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
             }
         }
         ClientProperties client = beans.getBean(ClientProperties.class);
+        // A lazy factory may still use Lockstep, so "no factory uses it" is reported only once all are created.
         if (allCreated || !factories.isEmpty()) {
             ignored.putAll(
                     factories.isEmpty()
@@ -118,12 +121,17 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
         return first + "; " + second;
     }
 
+    /**
+     * Explains why a factory bean was not replaced by Lockstep's. Redisson's factory is a special case: its bean always stays, and
+     * {@code RedissonConfiguration} can add a {@code @Primary} factory for the same servers beside it.
+     */
     private FactoryStatus describeNonLockstepFactory(String name, boolean created) {
         Class<?> type = beans.getType(name, false);
         if (type == null || (!created && type.isAssignableFrom(LettuceConnectionFactory.class))) {
             return new FactoryStatus("not created yet", false);
         }
         if (RedissonConfiguration.isReplaced(type, beans)) {
+            // Find the beans that depend on Redisson's factory, but not on its replacement.
             List<String> dependents = Stream.of(beans.getDependentBeans(name))
                     .filter(dependent -> !dependent.equals(RedissonConfiguration.BEAN)
                             && !List.of(beans.getDependenciesForBean(dependent)).contains(RedissonConfiguration.BEAN))

@@ -15,18 +15,29 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.data.redis.RedisSystemException;
 
 /**
- * Routes each command of one Spring Data connection to a Lockstep connection: the shared one, one for blocking commands, one for a
- * pipeline, or an exclusive one from WATCH or MULTI until EXEC. Spring Data sees only two proxies, which delegate to the current choice.
+ * Routes each command of one Spring Data connection to the right Lockstep connection:
+ *
+ * <ul>
+ *   <li>the <em>exclusive</em> connection, which no other caller uses, from WATCH or MULTI until EXEC, and after SELECT;
+ *   <li>otherwise the pipeline's connection, while a pipeline is open;
+ *   <li>otherwise the blocking connection, for commands such as BLPOP;
+ *   <li>otherwise the connection that all callers share.
+ * </ul>
+ *
+ * <p>Spring Data sees only two proxies, which delegate to the current choice. A pipeline may mix transactions with other ("shared") calls.
+ * Different connections do not keep a common order, so each switch first waits for the calls on the previous connection.
  */
 final class ConnectionSelector {
-    /* Spring Data decides between two connections by itself, a shared and a dedicated one, and takes the shared one for reads
-     * after WATCH. There a replica might answer with a value from before the WATCH, and EXEC would overwrite a later one. */
+    /* Spring Data's own choice between its shared and dedicated connection is unsafe here: it sends reads after WATCH over the shared
+     * connection. There a replica might return a value from before the WATCH, and EXEC would then overwrite a newer value. */
 
     private static final Set<String> COMMAND_METHODS = Set.of("async", "sync", "reactive", "dispatch");
 
     private final ViewConnections connections;
     private final boolean mustShare;
+    /** A soft limit on concurrent transactions. If {@code acquire()} returns false, the transaction proceeds without a permit. */
     private final TransactionLimit transactionLimit;
+
     private final BooleanSupplier isCluster;
     private final AtomicBoolean holdsPermit = new AtomicBoolean();
     private final StatefulRedisConnection<byte[], byte[]> sharedProxy = newRoutingProxy(false);
@@ -54,7 +65,12 @@ final class ConnectionSelector {
     private volatile @Nullable StatefulRedisConnection<byte[], byte[]> blockingConnection;
     private @Nullable StatefulRedisConnection<byte[], byte[]> pipeline;
 
-    /** @param mustShare the factory's shareNativeConnection, with which Spring Data refuses SELECT */
+    /**
+     * Creates a selector for one Spring Data connection.
+     *
+     * @param connections opens the underlying Lockstep connections
+     * @param mustShare the factory's {@code shareNativeConnection}; if it is set, Spring Data refuses SELECT
+     */
     ConnectionSelector(
             ViewConnections connections,
             boolean mustShare,
@@ -94,7 +110,10 @@ final class ConnectionSelector {
         nativeApiExposed = true;
     }
 
-    /** Spring Data stops waiting for a pipeline at its first failure, and closing the connection would abort later transactions. */
+    /**
+     * Waits for the pipeline's remaining transactions. Spring Data stops waiting at the first failure, and closing the connection would
+     * abort them.
+     */
     void onPipelineFailed() {
         if (!needsExclusive()) {
             awaitTransactions();
@@ -145,7 +164,10 @@ final class ConnectionSelector {
         return exclusive;
     }
 
-    /** Waits as any other call does until the key's slot is served, and so counts against the limit of waiting threads. */
+    /**
+     * Waits until the key's slot is available. This sends an ordinary call, so the wait counts against
+     * {@code lockstep.max-waiting-threads}.
+     */
     void awaitSlot(byte @Nullable [] key) {
         awaitEarlierCalls(connections.shared(ByteArrayCodec.INSTANCE), key);
     }

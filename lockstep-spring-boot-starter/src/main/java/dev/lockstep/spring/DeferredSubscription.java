@@ -13,10 +13,11 @@ import org.springframework.data.redis.connection.SubscriptionListener;
 import org.springframework.data.redis.connection.util.AbstractSubscription;
 
 /**
- * A subscription that was asked for while there was no primary: it begins when there is one. Thread-safe.
+ * A pub/sub subscription that was requested while Redis had no primary. It subscribes on the server as soon as a primary is available.
+ * Thread-safe.
  *
- * <p>It is confirmed at once, since no client can publish without a primary either. Otherwise a listener container, and with it
- * the application, would not start.
+ * <p>The listener gets its confirmation at once; otherwise a listener container, and with it the application, would not start. This is
+ * acceptable because no client can publish without a primary either.
  */
 final class DeferredSubscription extends AbstractSubscription {
 

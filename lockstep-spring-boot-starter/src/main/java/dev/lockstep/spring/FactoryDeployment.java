@@ -34,10 +34,12 @@ import org.springframework.util.ObjectUtils;
 import org.springframework.util.ReflectionUtils;
 import org.springframework.util.StringUtils;
 
-/** Builds a {@link Deployment} from the addresses and connection settings of a Spring Data Redis factory. */
+/**
+ * Builds a {@code Deployment} (Lockstep's connection settings: addresses, credentials, timeouts and TLS) from a Spring Data Redis factory.
+ */
 final class FactoryDeployment {
-    /* Read from the factory, not from properties: it has all that Spring Boot knows, from service connections and customizers
-     * too, it is the same type in every release, and an application may have made it by itself. */
+    /* The settings are read from the factory rather than from properties. The factory also reflects service connections and customizers,
+     * has the same type in every Spring Boot release, and may have been built by the application itself. */
 
     private static final Logger log = LoggerFactory.getLogger(FactoryDeployment.class);
 
@@ -158,8 +160,8 @@ final class FactoryDeployment {
         Duration commandTimeout = clientConfiguration.getCommandTimeout();
         if (properties.socketTimeout() != null) {
             builder.socketTimeout(properties.socketTimeout());
-            // 250 ms is the default socket timeout, after which a server is suspected; only a shorter command timeout
-            // replaces it.
+            // Lockstep's socket timeout, 250 ms by default, fails no call: it triggers a check of the server. Spring's
+            // command timeout replaces it only if it is shorter.
         } else if (commandTimeout.compareTo(Duration.ofMillis(250)) < 0 && !commandTimeout.isZero()) {
             builder.socketTimeout(commandTimeout);
         }

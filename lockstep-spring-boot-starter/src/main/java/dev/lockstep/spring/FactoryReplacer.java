@@ -87,16 +87,21 @@ final class FactoryReplacer
         ClientProperties clientProperties = beans.getBean(ClientProperties.class);
         ObjectProvider<LockstepCustomizer> customizers = beans.getBeanProvider(LockstepCustomizer.class);
         IgnoredSettings.warnOfOptions(environment, original.getClientConfiguration(), properties, clientProperties);
+        // The view factory applies the read routing and write durability that the properties configure.
         ViewFactory views = ViewFactory.of(
                 properties, original.getClientConfiguration().getReadFrom(), clientProperties.preferReplicas());
+        // addTo() adds the addresses in spring.data.redis.masterreplica.nodes, which Spring Boot 3 does not read.
         Deployment.Builder deploymentBuilder = MasterReplicaNodesProperty.addTo(
                         FactoryDeployment.of(original, properties), environment)
                 .holdWhenIsolated(clientProperties.holdWhenIsolated());
+        // The factory that replaces Redisson's takes its default timeout from Redisson's settings.
         if (name.equals(RedissonConfiguration.BEAN) && !environment.containsProperty("lockstep.timeout")) {
             deploymentBuilder.timeout(RedissonConfiguration.callTimeout(beans, properties.timeout()));
         }
         customizers.orderedStream().forEach(customizer -> customizer.customize(deploymentBuilder));
         Deployment deployment = deploymentBuilder.build();
+        // A rollback is a failover that undoes data that a session has seen. Held calls are queued while there is no
+        // primary.
         Lockstep.Builder builder = Lockstep.builder(deployment)
                 .onRollback(properties.onRollback())
                 .waitForFailover(clientProperties.waitForFailover())
@@ -106,6 +111,7 @@ final class FactoryReplacer
         original.getClientConfiguration().getClientResources().ifPresent(builder::clientResources);
         clientProperties.keyTimeout().forEach(builder::keyTimeout);
         views.replicaPreference().accept(builder);
+        // This listener keeps notify-keyspace-events set across failovers.
         KeyEventSetting keyEventSetting = new KeyEventSetting();
         builder.listener(keyEventSetting);
         beans.getBeanProvider(LockstepListener.class).orderedStream().forEach(builder::listener);

@@ -21,7 +21,9 @@ final class FactorySession {
     private static final Logger log = LoggerFactory.getLogger(FactorySession.class);
 
     private final LockstepConnectionFactory factory;
+    /** Recognizes the token parts that belong to this factory's deployment. */
     private final TokenPartMatcher matcher;
+
     private final Session session;
     private final Set<TokenPart> appliedParts = new HashSet<>();
     private @Nullable ViewConnections connections;
@@ -68,6 +70,8 @@ final class FactorySession {
             if (matcher.owns(part)) {
                 primaryOnly |= part.isPrimaryOnly();
                 if (appliedParts.add(part)) {
+                    // From now on, the session reads only from servers that have reached these positions. The sender
+                    // may use other names for the deployment and its shard, so they are translated first.
                     session.continueFrom(TokenCodec.toSessionToken(
                             matcher.withLocalNames(part).positions()));
                 }

@@ -65,7 +65,10 @@ abstract class FactorySettings extends LettuceConnectionFactory {
         }
     }
 
-    /** Returns false to the superclass, which would otherwise use its own cluster client and bypass Lockstep. */
+    /**
+     * Returns the original factory's value to the application, but false when the superclass is the caller. The superclass would otherwise
+     * use its own cluster client and bypass Lockstep.
+     */
     @Override
     public boolean isClusterAware() {
         if (!original.isClusterAware()) {

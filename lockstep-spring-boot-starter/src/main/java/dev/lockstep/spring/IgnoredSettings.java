@@ -48,7 +48,7 @@ final class IgnoredSettings {
 
     private IgnoredSettings() {}
 
-    /** The reason for each property that none of these factories honours. */
+    /** Maps each property that is set, but has no effect on any of these factories, to the reason. */
     static Map<String, String> withFactories(
             List<LockstepConnectionFactory> factories,
             Environment environment,
@@ -88,6 +88,8 @@ final class IgnoredSettings {
     /** All client properties that are set, for an application in which no factory uses Lockstep. */
     static Map<String, String> withoutFactory(Environment environment) {
         Map<String, String> ignored = new TreeMap<>();
+        // Bind the properties only to collect their names. The outer handler skips environment variables that are
+        // meant for other programs.
         BindHandler tracking = new ForeignVariableBindHandler(new BoundPropertiesTrackingBindHandler(
                 property -> ignored.put(property.getName().toString(), "No connection factory uses Lockstep")));
         Binder.get(environment).bind("lockstep", Bindable.of(LockstepProperties.class), tracking);
@@ -101,7 +103,7 @@ final class IgnoredSettings {
         return timeout.toMillis() + " ms" + (client.waitForFailover() ? ", or as long as a failover needs" : "");
     }
 
-    /** Warns of one factory's options that would fail fast with Lettuce. */
+    /** Warns about Lettuce options that are meant to make calls fail fast. Lockstep ignores them, and waits for a failover instead. */
     static void warnOfOptions(
             Environment environment,
             LettuceClientConfiguration client,

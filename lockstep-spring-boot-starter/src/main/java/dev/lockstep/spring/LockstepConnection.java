@@ -41,14 +41,23 @@ final class LockstepConnection extends LettuceConnection {
 
     private static final long WATCH_RETRY_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
+    /**
+     * Chooses the underlying connection for each command. During a transaction that is an exclusive connection, which no other caller uses.
+     */
     private final ConnectionSelector selector;
+
     private final long timeoutNanos;
     private final LettuceConnectionProvider pubSubProvider;
     private final PrimaryAwaiter primaryAwaiter;
+    /** Intercepts CONFIG commands for {@code notify-keyspace-events}, to keep that setting across failovers. */
     private final KeyEventSetting keyEventSetting;
+
     private final BooleanSupplier isCluster;
+    /** Emulates commands such as RENAME when their keys are in different cluster slots; null if this is not a cluster. */
     private final @Nullable CrossSlotFallback crossSlotFallback;
+    /** Observes key commands, so that caches notice when the application deletes their keys directly; may be null. */
     private final @Nullable KeyCommandListener keyCommandListener;
+
     private @Nullable DeferredSubscription deferredSubscription;
 
     /**
@@ -237,7 +246,10 @@ final class LockstepConnection extends LettuceConnection {
                 subscription -> subscription.pSubscribe(patterns));
     }
 
-    /** Subscribes now if there is a primary, or if Spring Data will refuse the call; else later. */
+    /**
+     * Subscribes now if a primary is available, and otherwise in the background once there is one. In a state that forbids subscribing, the
+     * call goes to Spring Data, which throws.
+     */
     private void subscribeOrDefer(
             MessageListener listener, Runnable subscribeNow, Consumer<Subscription> subscribeLater) {
         if (isSubscribed() || isQueueing() || isPipelined() || primaryAwaiter.awaitBriefly()) {
@@ -285,6 +297,8 @@ final class LockstepConnection extends LettuceConnection {
 
     @Override
     public RedisStreamCommands streamCommands() {
+        // Blocking reads return no entries instead of failing during a failover, since an error would stop a stream
+        // listener permanently.
         return BlockingStreamReads.wrap(super.streamCommands());
     }
 
@@ -334,7 +348,10 @@ final class LockstepConnection extends LettuceConnection {
         return crossSlotFallback == null ? commands : crossSlotFallback.wrap(type, commands, group);
     }
 
-    /** For {@code setSentinelConfiguration}. Spring Data would ask the connection provider, which reaches no sentinels. */
+    /**
+     * Pings a sentinel over a plain Lettuce connection, for users of {@code setSentinelConfiguration}. The superclass would use the
+     * connection provider, which cannot reach sentinels.
+     */
     @Override
     protected boolean isActive(RedisNode sentinel) {
         try (RedisClient client = RedisClient.create("redis://" + sentinel.asString())) {

@@ -30,35 +30,49 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionProvid
 import reactor.core.scheduler.Schedulers;
 
 /**
- * All of Spring Data Redis over a {@link Lockstep}: templates, repositories, caches, listeners, reactive or not.
+ * A {@code LettuceConnectionFactory} that sends commands through a {@code Lockstep} client, so that calls wait for a failover instead of
+ * failing. It serves all of Spring Data Redis, blocking or reactive: templates, repositories, caches and listeners.
  *
- * <p>The starter puts one in the place of each {@link LettuceConnectionFactory} among the application's beans. The original
- * factory serves commands to single nodes ({@link #getClusterConnection()}, {@link #getSentinelConnection()}): it connects
- * on first use, and does not wait for failovers.
+ * <p>The starter replaces each {@code LettuceConnectionFactory} bean with an instance of this class. The original factory still serves
+ * commands to single nodes ({@link #getClusterConnection()}, {@link #getSentinelConnection()}). It connects on first use, and does not wait
+ * for failovers.
  */
 public class LockstepConnectionFactory extends FactorySettings {
 
+    /** Added to Spring Data's timeout, so that Lockstep's more informative timeout fires first. */
     private static final Duration TIMEOUT_MARGIN = Duration.ofSeconds(2);
+
     private static final ThreadLocal<@Nullable Duration> TIMEOUT_OVERRIDE = new ThreadLocal<>();
 
     private final Lockstep lockstep;
     private final Deployment deployment;
     private final LettuceConnectionFactory original;
+    /** Creates views: client handles with the read routing and write durability that the properties configure. */
     private final ViewFactory views;
+
     private final Duration blockingTimeout;
+    /** The connections for calls that belong to no HTTP request's read-your-writes session. */
     private final ViewConnections sharedConnections;
+
     private final PrimaryAwaiter primaryAwaiter;
     private final KeyEventSetting keyEventSetting;
     private final InitialConnection initialConnection;
+    /** A plain Spring Data cluster factory, used if an address that was configured as standalone turns out to be a cluster. */
     private final LazyClusterFactory detectedClusterFactory;
+
     private final Provider byteArrayProvider;
     private final TransactionLimit transactionLimit;
+    /** Recognizes this deployment's replication positions in a request's read-your-writes token. */
     private final TokenPartMatcher tokenMatcher;
+
     private volatile @Nullable StatefulRedisConnection<ByteBuffer, ByteBuffer> sharedReactiveConnection;
     private volatile @Nullable KeyCommandListener keyCommandListener;
 
     /**
-     * @param keyEventSetting a listener of {@code lockstep}
+     * Creates the replacement for a factory.
+     *
+     * @param keyEventSetting keeps {@code notify-keyspace-events} set across failovers; already registered as a listener of
+     *     {@code lockstep}
      * @param original the factory that this one replaces, with all its settings; not started yet
      */
     LockstepConnectionFactory(
@@ -90,7 +104,7 @@ public class LockstepConnectionFactory extends FactorySettings {
         return commandTimeout.compareTo(deployment.timeout()) > 0 ? commandTimeout : deployment.timeout();
     }
 
-    /** The client behind all connections of this factory, for views, sessions and durability of your own. */
+    /** The client behind all connections of this factory. Use it directly to choose another read routing, session or write durability. */
     public Lockstep lockstep() {
         return lockstep;
     }
@@ -112,7 +126,7 @@ public class LockstepConnectionFactory extends FactorySettings {
         return initialConnection;
     }
 
-    /** Whether this is a cluster, or a single server's address that has not answered yet and may lead to one. */
+    /** Whether this is a cluster, or may turn out to be one because its standalone address has not replied yet. */
     boolean mayBeCluster() {
         boolean undetermined = deployment.mode() == Deployment.Mode.STANDALONE && !initialConnection.isEstablished();
         return undetermined || lockstep.isCluster();
@@ -135,8 +149,8 @@ public class LockstepConnectionFactory extends FactorySettings {
     }
 
     /**
-     * Runs an action whose calls over Lockstep, on this thread, each end within {@code time}, even during a failover. For work
-     * that can do without Redis.
+     * Runs an action, and limits each Lockstep call that it makes on this thread to {@code time}, even during a failover. Use it for work
+     * that can continue without Redis.
      */
     public static <T extends @Nullable Object> T within(Duration time, Supplier<T> action) {
         Duration previous = TIMEOUT_OVERRIDE.get();
@@ -148,7 +162,7 @@ public class LockstepConnectionFactory extends FactorySettings {
         }
     }
 
-    /** For the starter's own use. */
+    /** Sets the listener that observes the key commands of blocking connections. For the starter's internal use. */
     public void setKeyCommandListener(KeyCommandListener listener) {
         keyCommandListener = listener;
     }
@@ -235,6 +249,10 @@ public class LockstepConnectionFactory extends FactorySettings {
         return connection;
     }
 
+    /**
+     * Creates a connection proxy that runs each reactive command on the connection of its subscriber's HTTP request (null outside a
+     * request).
+     */
     private StatefulRedisConnection<ByteBuffer, ByteBuffer> newReactiveConnection(
             Function<@Nullable RequestSession, StatefulRedisConnection<ByteBuffer, ByteBuffer>> connections,
             boolean blocking) {
@@ -243,7 +261,7 @@ public class LockstepConnectionFactory extends FactorySettings {
         return new ReactiveCalls(connections, crossSlotFallback, blocking).connection();
     }
 
-    /** Lettuce's own client, for libraries that want one: what they open with it does not go over Lockstep. */
+    /** Returns the original factory's Lettuce client, for libraries that need it. Connections opened with it bypass Lockstep. */
     @Override
     public @Nullable AbstractRedisClient getNativeClient() {
         return plain().getNativeClient();

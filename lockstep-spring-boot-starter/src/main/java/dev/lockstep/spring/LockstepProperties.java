@@ -45,7 +45,7 @@ public record LockstepProperties(
         checkPositive("staleness", staleness);
     }
 
-    /** Names the wrong property: the client's settings have other names, and Spring has a timeout, too. */
+    /** Validates a duration here, so that the message names the exact property. The client's own check would use another name. */
     private static void checkPositive(String name, @Nullable Duration value) {
         if (value != null && (value.isZero() || value.isNegative())) {
             throw new IllegalArgumentException(

@@ -13,7 +13,10 @@ import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/** A request that runs a callback before its asynchronous completion, which sends the headers outside all filters. */
+/**
+ * A request wrapper that runs a callback before {@code AsyncContext.complete()}. That method sends the response headers outside all servlet
+ * filters, so the callback is the last chance to add a header.
+ */
 final class NotifyingRequest extends HttpServletRequestWrapper {
 
     private final Runnable beforeCommit;

@@ -30,7 +30,8 @@ final class NotifyingResponse extends HttpServletResponseWrapper {
     }
 
     private void beforeWriting(long bytes) {
-        // An outer filter or an earlier dispatch may have set a length. Jetty does not buffer large writes.
+        // Treat two more writes as possible commits: the first, since an outer filter or an earlier dispatch may have
+        // set Content-Length; and a large one, which Jetty does not buffer.
         boolean mayCommit = writtenBytes == 0 || bytes >= getBufferSize() / 4;
         writtenBytes += bytes;
         if (mayCommit || writtenBytes >= contentLength || writtenBytes >= getBufferSize()) {
@@ -201,7 +202,7 @@ final class NotifyingResponse extends HttpServletResponseWrapper {
             delegate.write(octet);
         }
 
-        /** Containers differ in how they encode it. */
+        /** Passes the text on unencoded, since containers differ in how they encode it. */
         @Override
         public void print(@Nullable String text) throws IOException {
             beforeWriting((long) String.valueOf(text).length() * MAX_BYTES_PER_CHAR);

@@ -40,15 +40,23 @@ final class RequestSession {
     private static final AtomicBoolean LENGTH_WARNING_LOGGED = new AtomicBoolean();
     private static final ThreadLocal<@Nullable RequestSession> CURRENT = new ThreadLocal<>();
 
+    /** Supplies the application's connection factories, each with a matcher that recognizes ("owns") the token parts of its deployment. */
     private final Supplier<SessionFactories> factoriesSupplier;
+
     private final @Nullable String incomingToken;
+    /**
+     * One local session for each Redis client that this request has used. It starts from its deployment's parts, and advances with each
+     * call.
+     */
     private final Map<Lockstep, FactorySession> sessions = new LinkedHashMap<>();
 
     /** The parts received from other processes. Those that no local session continues are passed on unchanged. */
     private final Set<TokenPart> parts = new LinkedHashSet<>();
 
     private @Nullable SessionFactories factories;
+    /** Whether a service that this request called has returned a token, which it does only after a write. */
     private boolean downstreamHasWritten;
+
     private CompletableFuture<?> pendingCalls = CompletableFuture.completedFuture(null);
 
     /** @param token as the request brought it, from an untrusted source; null if it brought none */
@@ -66,6 +74,10 @@ final class RequestSession {
         return factories;
     }
 
+    /**
+     * Splits a token into its parts; empty if it is missing or invalid. A part without a deployment ID comes from a sender that tracked
+     * only one factory, and is assigned to this application's deployments here.
+     */
     private static List<TokenPart> parseToken(@Nullable String token, SessionFactories factories) {
         if (token == null || token.length() > TokenCodec.MAX_LENGTH) {
             return List.of();
@@ -134,7 +146,7 @@ final class RequestSession {
         sessions.values().forEach(session -> session.applyToken(parts, allFactories));
         TokenPartMatcher main = allFactories.main();
         if (main != null && parts.stream().filter(main::owns).count() > 1) {
-            sessionFor(main.factory()); // merges them, since earlier releases read only one
+            sessionFor(main.factory()); // a local session merges these parts, since earlier releases read only one
         }
     }
 
@@ -189,7 +201,7 @@ final class RequestSession {
         }
     }
 
-    /** Completes when all calls have ended that the request started without waiting for them. */
+    /** Completes when the request's fire-and-forget Redis calls have ended. */
     synchronized CompletableFuture<?> pendingCalls() {
         return pendingCalls;
     }

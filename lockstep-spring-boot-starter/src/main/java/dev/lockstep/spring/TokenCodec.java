@@ -14,17 +14,24 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Encodes a read-your-writes token with one part (a set of replication positions) per Redis deployment. The format is backward compatible:
- * {@link SessionToken#parse} finds exactly the positions of the main deployment, that of the primary connection factory.
+ * Encodes and decodes the read-your-writes token that travels in an HTTP cookie or header. The token has one <em>part</em> per Redis
+ * deployment. A part maps each shard's label to the position (replication ID and offset) that the user has seen there.
+ *
+ * <p>The text is a version followed by entries: {@code 1~label~replicationId~offset~...}. Earlier releases parse it as a
+ * {@code SessionToken}, which knows only one deployment. They must find exactly the <em>main</em> part, that of the primary connection
+ * factory. In their parser the last entry of a label wins, and on a cluster an unknown label is reported as data lost in a failover. So all
+ * additional entries come first and borrow a label of the main part, whose own entry then shadows them. With a main shard labelled M:
+ *
+ * <pre>
+ * 1 ~M~(header of part 0) ~M~(position of part 0) ~M~(header of main part) ~M~(position of main part)
+ * </pre>
+ *
+ * <p>A <em>header</em> is a pseudo-position that describes the entries after it. Its "offset" is the index of the part. Its "replication
+ * ID" has 8 zeros, 16 digits of deployment ID, and 16 digits that identify a cluster shard's slots, from which the real label is restored.
+ *
+ * <p>Without a main part, nothing can shadow the other entries. The version is then 2, which earlier releases ignore.
  */
 final class TokenCodec {
-    /* Earlier releases parse 1~label~replicationId~offset~..., where the last entry of a shard label wins. On a cluster they report an
-     * unknown label as a rollback. So all additional entries come first, under a label of the main part, whose own entry then shadows them.
-     *
-     * A header entry describes the positions after it. Its replication ID is HEADER_PREFIX, 16 digits of deployment ID, and 16 for the
-     * slots of a cluster shard, in place of its real label. Its offset is the index of the part.
-     *
-     * Without a main part nothing can be shadowed. The text then begins with 2, and earlier releases ignore it. */
 
     /** Browsers keep cookies of up to 4 KB, name and attributes included. */
     static final int MAX_LENGTH = 3800;

@@ -17,8 +17,9 @@ import org.springframework.util.DigestUtils;
  * replication positions that a user has seen there.
  */
 final class TokenPartMatcher {
-    /* Bean names differ between services, and most Sentinel groups are called mymaster. So the ID hashes the configured addresses, which
-     * distinguish deployments and outlast failovers. A service with other addresses for the same servers matches by replication ID. */
+    /* The deployment ID is a hash of the mode and primary name, followed by a hash of the configured addresses. Addresses distinguish
+     * deployments and survive failovers, whereas bean names differ between services, and most Sentinel groups are called mymaster. If
+     * another service uses other addresses for the same servers, its parts are matched by replication ID. */
 
     private static final int MODE_DIGITS = 4;
     private static final int ADDRESS_DIGITS = 12;

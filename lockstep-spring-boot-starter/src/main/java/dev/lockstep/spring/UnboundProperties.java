@@ -42,10 +42,17 @@ final class UnboundProperties {
 
     private static final String PREFIX = "lockstep";
 
+    /**
+     * Matches a setting of one cache. For {@code lockstep.cache.prices.strict}, the groups are {@code lockstep.cache.prices}, {@code cache}
+     * and {@code strict}.
+     */
     private static final Pattern CACHE_SETTING =
             Pattern.compile("(lockstep\\.(cache|near-?cache)(?:\\.[^.]+|\\[.+]))\\.([^.]+)");
 
-    /** Outside of brackets, Spring Boot drops other characters than letters, digits, dashes and underscores. */
+    /**
+     * Matches a cache name that needs brackets but has none, as in {@code lockstep.cache.role:*.database}. Outside brackets, Spring Boot
+     * keeps only letters, digits, dashes and underscores. The groups are the prefix, the cache name and the setting.
+     */
     private static final Pattern UNBRACKETED_NAME = Pattern.compile(
             "(lockstep\\.(?:cache|near-?[cC]ache))\\.([^\\[]*[^\\w.\\[-][^\\[]*)(\\.[\\w-]+(?:\\[\\d+])?)");
 
@@ -66,7 +73,7 @@ final class UnboundProperties {
         this.environment = environment;
     }
 
-    /** The advice for each property and environment variable that is not bound as it was typed. */
+    /** Maps each property or environment variable that is not bound as written to advice on how to correct it. */
     Map<String, String> report() {
         Map<String, String> report = new TreeMap<>();
         find().forEach(name -> report.put(name, advice(name)));
@@ -131,6 +138,7 @@ final class UnboundProperties {
         return "Check its spelling. The name of a cache with a dot or a colon stands in brackets, as in lockstep.near-cache.[shop.prices].entries";
     }
 
+    /** Maps the dashed name of each component of these records to its types: the valid names at one level of the property tree. */
     private static Map<String, List<Class<?>>> componentsOf(List<Class<?>> types) {
         return types.stream()
                 .filter(Class::isRecord)

@@ -27,7 +27,12 @@ record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep
     private static final Set<ReadFrom> FROM_PRIMARY = Set.of(ReadFrom.UPSTREAM, ReadFrom.UPSTREAM_PREFERRED);
     private static final Set<ReadFrom> FROM_REPLICAS = Set.of(ReadFrom.REPLICA, ReadFrom.REPLICA_PREFERRED);
 
-    /** @param readFrom the application's setting for Lettuce; reads stay at least as fresh as with it */
+    /**
+     * Chooses the read routing: {@code lockstep.view} if it is set; else session reads if session tokens are propagated; else the
+     * equivalent of Lettuce's setting.
+     *
+     * @param readFrom the application's Lettuce setting; reads stay at least as fresh as with Lettuce
+     */
     static ViewFactory of(LockstepProperties properties, Optional<ReadFrom> readFrom, @Nullable String preferReplicas) {
         Reads reads = properties.view();
         boolean propagated = properties.session().propagation() != Propagation.NONE;
@@ -103,8 +108,9 @@ record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep
     }
 
     private View<String, String> applyProperties(View<String, String> view) {
-        // A rollback or lost write is data that a failover has undone; writing() sets how many replicas must confirm a
-        // write.
+        // onRollback(): what happens if a failover undoes data that the session has seen.
+        // repairing(): what happens to acknowledged writes that a failover has lost.
+        // writing(): how many replicas must confirm a write.
         View<String, String> configured = view.onRollback(properties.onRollback())
                 .repairing(properties.lostWrites())
                 .writing(properties.durability().policy());

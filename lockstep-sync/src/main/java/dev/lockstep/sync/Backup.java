@@ -57,7 +57,7 @@ public final class Backup {
         return new Backup(source, folder, new BackupOptions());
     }
 
-    /** How often each shard gets a new snapshot; 24 hours if not set. It gets one sooner if much is written. */
+    /** How often each shard gets a new snapshot; 24 hours if not set. A shard with many writes gets its next snapshot sooner. */
     public Backup every(Duration time) {
         return with(next -> next.snapshotInterval = requireAtLeastOneSecond(time));
     }

@@ -76,12 +76,12 @@ public record BackupListing(
         incidents = List.copyOf(incidents);
     }
 
-    /** As {@link BackupState#find}. */
+    /** As {@link #of}, but returns empty if the folder is not a backup. */
     public static Optional<BackupListing> find(Path folder) {
         return BackupFolder.isKnownNotBackup(folder) ? Optional.empty() : Optional.of(of(folder));
     }
 
-    /** As {@link BackupState#of}. */
+    /** Reads the listing of the backup in this folder, as {@link BackupState#of} reads its state. */
     public static BackupListing of(Path folder) {
         try {
             BackupFolder backup = BackupFolder.open(folder);

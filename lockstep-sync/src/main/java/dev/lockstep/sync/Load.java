@@ -46,6 +46,7 @@ public final class Load {
      * @param asOfMillis if present, each key gets the TTL that it had at this past epoch time
      */
     static Load of(LoadSource source, Deployment target, OptionalLong asOfMillis) {
+        // true: the files are the shards of one backup.
         return of(source, target, new LoadOptions(asOfMillis, true, false, false, false));
     }
 
@@ -88,7 +89,8 @@ public final class Load {
             return of(
                     LoadSource.fromPaths(paths),
                     target,
-                    // Keys keep their expiry times. Salvage, eviction and ignoring the target's memory are off.
+                    // Keys keep their expiry times. The files under a single path may be the shards of one backup. The
+                    // three false arguments turn off salvage, eviction and ignoring the target's memory.
                     new LoadOptions(OptionalLong.empty(), paths.size() == 1, false, false, false));
         }
     }
@@ -128,8 +130,8 @@ public final class Load {
     }
 
     /**
-     * Goes on although the data will not fit into the target's {@code maxmemory}, and does not stop before the target is full. Its
-     * applications' writes may then be refused, or their keys evicted.
+     * Continues even if the data will not fit into the target's {@code maxmemory}, and does not stop before the target is full. The target
+     * may then refuse the writes of its applications, or evict their keys.
      */
     public Load ignoreTargetMemory(boolean ignore) {
         return new Load(source, target, options, loadOptions.ignoringMemory(ignore), listener);

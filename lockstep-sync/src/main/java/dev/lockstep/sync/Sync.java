@@ -82,7 +82,10 @@ public final class Sync implements AutoCloseable {
         }
     }
 
-    /** The slots of the source that this process copies: all, unless it is a {@link SyncSettings#member member}. */
+    /**
+     * The source slots that this process copies. These are all slots, unless several processes ({@link SyncSettings#member members}) divide
+     * the source among them.
+     */
     public List<SlotRange> slots() {
         return copy.slots();
     }

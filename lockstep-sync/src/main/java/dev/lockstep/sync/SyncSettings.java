@@ -17,7 +17,13 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
-/** The settings of a copy: source, target, keys and limits. Immutable; every setter returns a new object. */
+/**
+ * The settings of a copy, which keeps a target deployment equal to a source: the two deployments, the keys to copy, and limits. Immutable;
+ * every setter returns a new object.
+ *
+ * <p>A copy is <em>live</em> once it has transferred the existing data and caught up with the source's writes. A <em>cut-over</em> ends the
+ * copy so that the application can switch to the target: it stops the source's writes, and verifies that both sides are equal.
+ */
 public final class SyncSettings {
 
     private final Deployment source;
@@ -47,7 +53,7 @@ public final class SyncSettings {
         return with(next -> next.spoolRoot = folder);
     }
 
-    /** How many bytes that folder may take for each shard of the source; 8 GiB if not set. */
+    /** The maximum size of the spool folder per source shard; 8 GiB if not set. */
     public SyncSettings spoolBytes(long maxBytes) {
         if (maxBytes < 1 << 20) {
             throw new IllegalArgumentException("A spool of " + maxBytes + " bytes; expected at least 1 MiB");
@@ -117,8 +123,8 @@ public final class SyncSettings {
     }
 
     /**
-     * Says that {@link Sync#cutOver} will end this copy. {@link #preflight} and {@link #start} then fail for what would make the
-     * cut-over fail, before anything is copied. Off if not set; the cut-over checks the same when it begins.
+     * Declares that {@link Sync#cutOver} will end this copy. {@link #preflight} and {@link #start} then also check the requirements of a
+     * cut-over, and fail before anything is copied. Off if not set; the cut-over makes the same checks when it begins.
      */
     public SyncSettings endsByCutOver(boolean ends) {
         return with(next -> next.endsByCutOver = ends);
@@ -149,7 +155,10 @@ public final class SyncSettings {
         return with(next -> next.psyncName = next.psyncName.with(node, name));
     }
 
-    /** How the source is copied; {@link Way#AUTO} if not set. A copy that has begun by {@code PSYNC} cannot go on key by key. */
+    /**
+     * Chooses between replication with {@code PSYNC} and copying key by key with {@code DUMP} and {@code RESTORE}; {@link Way#AUTO} if not
+     * set. A copy that has begun with {@code PSYNC} cannot continue key by key.
+     */
     public SyncSettings way(Way way) {
         return with(next -> next.way = Objects.requireNonNull(way, "way"));
     }
@@ -253,10 +262,10 @@ public final class SyncSettings {
     }
 
     /**
-     * Begins to copy, once both sides are checked. It waits for a server that is loading or busy, and logs for which.
+     * Checks source and target, and starts the copy. If a server is loading or busy, this method logs that and waits.
      *
-     * @throws dev.lockstep.topology.TopologyException if one of the two cannot be reached
-     * @throws SyncException if the target is another process's, or cannot be copied to
+     * @throws dev.lockstep.topology.TopologyException if the source or the target cannot be reached
+     * @throws SyncException if another process is copying to the target, or the target cannot be copied to
      */
     public Sync start() {
         return Sync.start(validateForCopy());

@@ -22,10 +22,11 @@ import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The addresses of a deployment and the settings for connecting to it. Immutable; never prints a password.
+ * The addresses of a Redis deployment (a standalone server, a Sentinel group or a Redis Cluster) and the settings for connecting to it. The
+ * configured addresses are called seeds; the other servers are discovered from them. Immutable; never prints a password.
  *
  * <p>{@link #parse(String)} reads a URI such as {@code redis-sentinel://:secret@10.0.0.1,10.0.0.2?timeout=5s#mymaster};
- * {@link #builder(Mode)} and {@link #toBuilder()} set what a URI cannot say.
+ * {@link #builder(Mode)} and {@link #toBuilder()} also offer settings that a URI cannot express.
  */
 public final class Deployment {
 
@@ -33,7 +34,7 @@ public final class Deployment {
     public enum Mode {
         /** One data node and the replicas that follow it; one of the seeds is the primary. */
         STANDALONE,
-        /** One primary name of a group of sentinels; the seeds are sentinels. */
+        /** A primary and its replicas that sentinels monitor under one master name; the seeds are sentinels. */
         SENTINEL,
         /** A Redis Cluster; the seeds are any of its data nodes. */
         CLUSTER
@@ -46,10 +47,10 @@ public final class Deployment {
     }
 
     /**
-     * Reads a URI. Where it has no password, that of the data nodes comes from {@code REDISCLI_AUTH} of the process
-     * environment, and that of the sentinels from {@code REDIS_SENTINEL_PASSWORD}.
+     * Parses a URI. If it has no passwords, the data nodes' password comes from the environment variable {@code REDISCLI_AUTH}, and the
+     * sentinels' password from {@code REDIS_SENTINEL_PASSWORD}.
      *
-     * @throws IllegalArgumentException if it cannot be understood, with what was expected and without its password
+     * @throws IllegalArgumentException if the URI is invalid. The message says what was expected, and contains no password
      */
     public static Deployment parse(String uri) {
         return parse(uri, System.getenv());
@@ -148,7 +149,8 @@ public final class Deployment {
     }
 
     /**
-     * How often a healthy data node is polled for its role and offset; default 250 ms. A client polls once a second, unless this is set.
+     * How often a healthy data node is polled for its role and offset; default 250 ms. Unless this is set explicitly, an application's
+     * client polls only once a second.
      */
     public Duration heartbeat() {
         return settings.heartbeat == null ? Builder.DEFAULT_HEARTBEAT : settings.heartbeat;
@@ -179,13 +181,14 @@ public final class Deployment {
         return builder.build();
     }
 
+    /** A copy that omits the user name {@code default}, because Redis 5 and proxies reject an AUTH with a user name. */
     Deployment withoutDefaultUser() {
         Builder builder = toBuilder();
         builder.login = settings.login.withoutDefaultUser();
         return builder.build();
     }
 
-    /** Whether the first seed is the endpoint for writes, and the other one that for reads. */
+    /** Whether the first seed is the writer endpoint, and the others come from the URI option {@code readerEndpoint}. */
     boolean isFirstSeedWriter() {
         return settings.firstSeedIsWriter;
     }
@@ -427,13 +430,13 @@ public final class Deployment {
             return this;
         }
 
-        /** How connections are encrypted: those to data nodes, and those to sentinels without {@link #sentinelTls}. */
+        /** The TLS settings for data nodes. They also apply to sentinels, unless {@link #sentinelTls} is called. */
         public Builder tls(@Nullable Tls tls) {
             this.tls = tls;
             return resetSslCustomizers();
         }
 
-        /** How connections to sentinels are encrypted, if not as those to data nodes; null: they are not. */
+        /** Separate TLS settings for sentinels; null disables TLS for them. */
         public Builder sentinelTls(@Nullable Tls tls) {
             this.sentinelTls = tls;
             this.sentinelTlsDiffers = true;

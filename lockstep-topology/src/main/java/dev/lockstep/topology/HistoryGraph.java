@@ -10,6 +10,9 @@ import org.jspecify.annotations.Nullable;
  * The ancestry of a shard's histories (replication IDs), used to determine whether a write survived a failover. A promoted replica starts a
  * new history, which forks from its parent at some offset.
  *
+ * <p>A write is identified by its position: a history and an offset. For example, if history B forked from A at offset 100, the write at
+ * (A, 90) exists on a primary of history B, and the write at (A, 110) is lost.
+ *
  * <p>Thread-safe. Grows by one small entry per failover or restart.
  */
 public final class HistoryGraph {

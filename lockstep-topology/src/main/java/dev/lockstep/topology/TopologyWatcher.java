@@ -29,11 +29,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The loop that keeps a {@link Topology} up to date: it polls sentinels and data nodes, decides on the slots' owners and the primaries,
- * and publishes the result.
+ * Keeps a {@link Topology} up to date, so that callers find the current primaries after a failover. It polls sentinels and data nodes,
+ * decides on the slots' owners and the primaries, and publishes the result. Discovery starts at the seeds (the configured addresses). A
+ * primary is <em>verified</em> once the node itself has reported that role.
  *
- * <p>Thread-safe. One daemon thread owns all state; it waits only for its own queue, never for a server, so that no
- * frozen server holds up what is learnt from the others.
+ * <p>Thread-safe. One daemon thread owns all state. It never blocks on a server, so a frozen server does not delay the replies of the
+ * others.
  */
 public final class TopologyWatcher implements AutoCloseable {
 
@@ -46,12 +47,17 @@ public final class TopologyWatcher implements AutoCloseable {
     /** A separate client, because sentinels may need other TLS certificates than data nodes. */
     private final AsyncClient sentinelClient;
 
+    /** Which replication ID descends from which, through failovers. */
     private final HistoryGraph histories = new HistoryGraph();
+
     private final NodeAliases aliases = new NodeAliases();
+    /** Connects to data nodes, and adapts the settings if the endpoint turns out to be a proxy or a cluster. */
     private final Dialer dialer;
+    /** Does the polling and deciding. This class adds the thread, the Lettuce clients and the waiting at startup. */
     private final TopologyTracker tracker;
+    /** This watcher's handle on its event loop: an executor for the watcher's thread. */
     private final WatcherLoop.Registration registration;
-    /** Null if the loop is that of a {@link TopologyMonitor}. */
+    /** Null if this watcher shares the event loop of a {@link TopologyMonitor} with other watchers. */
     private final @Nullable WatcherLoop ownLoop;
 
     private final List<TopologyListener> listeners = new CopyOnWriteArrayList<>();
@@ -79,6 +85,7 @@ public final class TopologyWatcher implements AutoCloseable {
         this.deployment = deployment;
         this.nanoClock = nanoClock;
         this.client = new AsyncClient(resources);
+        // The boolean enables the detection of proxies that reject HELLO and CLIENT.
         this.dialer = new Dialer(
                 isStrict ? deployment : deployment.withoutDefaultUser(),
                 client,
@@ -151,11 +158,11 @@ public final class TopologyWatcher implements AutoCloseable {
     }
 
     /**
-     * Starts watching without waiting for the deployment to be available. Until its primary is verified, {@link #current} has none, and
+     * Starts watching without waiting for the deployment to be available. Until a primary is verified, {@link #current} has no primary, and
      * {@link #problem} says why.
      *
-     * <p>This watcher is lenient: a node may report no replication ID, and a standalone address may lead to a Redis Cluster. See
-     * {@link Topology#unkeptPromises()} and {@link #deployment()}.
+     * <p>This watcher is lenient: a node may report no replication ID, and a standalone address may lead to a Redis Cluster.
+     * {@link Topology#unkeptPromises()} lists the client guarantees that then do not hold, and {@link #deployment()} has the detected mode.
      */
     public static TopologyWatcher openLater(Deployment deployment, ClientResources resources) {
         return new TopologyWatcher(deployment, resources, System::nanoTime, PollSchedule.ROUTING, false, null).start();
@@ -180,7 +187,7 @@ public final class TopologyWatcher implements AutoCloseable {
         return new TopologyWatcher(deployment, resources, System::nanoTime, schedule, false, loop).start();
     }
 
-    /** Why no primary has ever been verified, for people; empty once one has. */
+    /** A message that explains why no primary has been verified yet; empty after the first primary is verified. */
     public String problem() {
         return problem;
     }
@@ -216,6 +223,8 @@ public final class TopologyWatcher implements AutoCloseable {
 
     void awaitPrimary(long maxStallNanos) {
         try {
+            // await returns false after a normal timeout, which excludes time in which this process was stalled. It
+            // throws TimeoutException if a thread stays stalled for too long.
             if (!StallAwareTimeout.await(
                     startupResult,
                     TimeUnit.NANOSECONDS.convert(deployment.timeout()),
@@ -247,7 +256,7 @@ public final class TopologyWatcher implements AutoCloseable {
         }
     }
 
-    /** A future that is done when each thread of this watcher has run a task. */
+    /** Completes when each thread of this watcher has run a task, which shows that none is stalled. */
     private CompletableFuture<?> pingThreads() {
         return CompletableFuture.allOf(
                 CompletableFuture.runAsync(() -> {}, registration),
@@ -266,8 +275,8 @@ public final class TopologyWatcher implements AutoCloseable {
     }
 
     /**
-     * Opens a connection to a data node, for facts that a topology lacks. It has no {@code sync()}; the caller closes it, or the end of
-     * this watcher does.
+     * Opens a separate connection to a data node, for the caller's own commands. The connection does not support {@code sync()}. The caller
+     * closes it; closing this watcher also does.
      */
     public CompletionStage<StatefulRedisConnection<String, String>> connect(NodeAddress node) {
         return dialer.connect(node);
@@ -318,9 +327,9 @@ public final class TopologyWatcher implements AutoCloseable {
     }
 
     /**
-     * Has a node probed at once, and its replicas too if it is a primary. A node that is not known yet, such as one that a
-     * redirection of a Redis Cluster names, is asked whether it belongs to the deployment. Cheap, from any thread; repeated
-     * calls for a node count as one until it is asked.
+     * Reports that a node may have failed or changed, so that it is polled at once, with its replicas if it is a primary. An unknown node,
+     * such as the target of a cluster redirection, is polled to find out whether it belongs to the deployment. Cheap and thread-safe;
+     * repeated calls for a node are coalesced until it is polled.
      *
      * @param reason for the log
      */
@@ -329,9 +338,9 @@ public final class TopologyWatcher implements AutoCloseable {
     }
 
     /**
-     * Discovers the deployment from another server than its seeds, unless a primary has been verified already. From any thread.
+     * Adds a starting point for discovery besides the seeds, unless a primary has been verified already. Thread-safe.
      *
-     * @param server one of the deployment's sentinels, or without sentinels a node of its Redis Cluster. The caller vouches for that
+     * @param server a sentinel or, without sentinels, a Redis Cluster node. The caller must be sure that it belongs to this deployment
      */
     public void bootstrapFrom(NodeAddress server) {
         tracker.bootstrapFrom(server);
@@ -356,7 +365,10 @@ public final class TopologyWatcher implements AutoCloseable {
         tracker.onNewConnection(address, expected, info);
     }
 
-    /** Whether {@link #landed} has reported an unexpected primary, and {@link #current} does not reflect that report yet. */
+    /**
+     * Whether the primary may be about to change: a caller has reported through {@link #landed} that a connection reached an unexpected
+     * primary (the "rival"), and {@link #current} does not reflect that report yet.
+     */
     public boolean isWeighingRival() {
         return tracker.hasUnpublishedPrimaryMismatch();
     }
@@ -367,7 +379,10 @@ public final class TopologyWatcher implements AutoCloseable {
         return schedule.dialDelayNanos(Integer.MAX_VALUE, true);
     }
 
-    /** The delay, in nanoseconds, to which a caller should back off between offset queries to a replica that does not advance. */
+    /**
+     * The delay, in nanoseconds, to which a caller should back off when it polls a replica's offset to confirm a write, and that offset
+     * does not advance.
+     */
     public long questionPause() {
         return schedule.replicaQueryDelayNanos();
     }

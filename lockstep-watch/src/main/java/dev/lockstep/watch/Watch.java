@@ -74,7 +74,9 @@ public final class Watch implements AutoCloseable {
     private static final long SHUTDOWN_TIMEOUT_SECONDS = 5;
 
     private final Clock clock = Clock.systemUTC();
+    /** The user's {@code --accept} rules, which silence matching findings. */
     private final List<Acceptance> acceptances;
+
     private final HistoryStore store;
     private final HistorySaver saver;
     private final AlarmDispatcher alarms;
@@ -87,7 +89,9 @@ public final class Watch implements AutoCloseable {
             1, Threads.daemonFactory("lockstep-watch"), new ThreadPoolExecutor.DiscardPolicy());
     private final ExecutorService ioExecutor = Executors.newCachedThreadPool(Threads.daemonFactory("lockstep-asker"));
 
+    /** For each deployment, the monitor that tracks its topology, and the scheduler of its health checks. */
     private final Map<DeploymentMonitor, DoctorScheduler> deployments = new LinkedHashMap<>();
+
     private final List<CopyMonitor> copies = new ArrayList<>();
     private final List<BackupMonitor> backups = new ArrayList<>();
 
@@ -115,6 +119,7 @@ public final class Watch implements AutoCloseable {
                     addDeployment(name, deployment, stored.getOrDefault(name, Stored.EMPTY), settings.replicaLag));
             stored.forEach((name, each) -> alarmedByName.put(name, each.alarmedIssues()));
             settings.copies.forEach((name, urls) -> {
+                // present() holds the findings that were active when the state was saved.
                 List<Issue> issues = stored.getOrDefault(name, Stored.EMPTY).present();
                 copies.add(new CopyMonitor(name, urls, settings.access.policy::token, settings.copyLag, issues));
             });
@@ -192,6 +197,7 @@ public final class Watch implements AutoCloseable {
         });
     }
 
+    /** Passes each deployment's latest topology to its monitor, starts the background checks that are due, and publishes the state. */
     private void runCycle() {
         long nowMillis = clock.millis();
         deployments
@@ -254,6 +260,7 @@ public final class Watch implements AutoCloseable {
         var unused = loop.schedule(loggingFailures(task), WRITE_POLL_MILLIS, TimeUnit.MILLISECONDS);
     }
 
+    /** Raises the alarms for new events and changed findings, and passes a new snapshot to the HTTP endpoints. */
     private void publish() {
         publishScheduled = false;
         long nowMillis = clock.millis();
@@ -320,6 +327,7 @@ public final class Watch implements AutoCloseable {
                 .max()
                 .orElse(0);
         String version = Objects.requireNonNullElse(Watch.class.getPackage().getImplementationVersion(), "");
+        // "Examined" means checked at least once.
         boolean examined = states.size() + copyViews.size() + backupViews.size() > 0
                 && states.stream().allMatch(DeploymentState::examined)
                 && copyViews.stream().allMatch(CopyView::examined)

@@ -162,6 +162,8 @@ public final class BackupCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         Output output = common.output(log);
         if (momentToRelease != null) {
+            // When the source loses keys, the backup pins a restore point from before the loss. release() lets it
+            // expire again.
             Backup.release(folder, momentToRelease);
             output.event(Level.INFO, "The moment '" + momentToRelease + "' now expires as any other");
             printState(output);
@@ -219,7 +221,8 @@ public final class BackupCommand implements Callable<Integer> {
     }
 
     /**
-     * Applies {@code --keep}. A bare number means seconds, so a value below an hour is probably a mistake, and disables deletion instead.
+     * Applies {@code --keep}. A number without a unit means seconds, but a user who writes {@code --keep 30} probably means days. So if
+     * such a number is below an hour, this warns and disables deletion.
      */
     private Backup withRetention(Backup backup, Output output) {
         if (!common.isGiven("--keep")) {

@@ -115,10 +115,11 @@ public final class CutOverCommand implements Callable<Integer> {
                 output.result(new StopWritersNotice(1, true), stdout -> stdout.line(STOP_THE_WRITERS));
             }
         });
+        // Ctrl-C interrupts the task, and gives the exit code INTERRUPTED.
         return StopSignal.run(ExitCode.INTERRUPTED, () -> {
             // give() submits the request, and waits for the result of the cut-over.
             OrderedCutOver result = request.give();
-            // false: this command has no key patterns of its own.
+            // The facts are the result, printable as text or JSON. False means that this command has no key patterns.
             CutOverFacts facts = CutOverFacts.of(to, false, result);
             output.result(facts, stdout -> facts.print(stdout, adviceAfterFailure(facts)));
             return facts.exitCode();
@@ -126,8 +127,8 @@ public final class CutOverCommand implements Callable<Integer> {
     }
 
     /**
-     * Says how to continue. If the two sides differ, no later cut-over can succeed, so the advice is to delete sync's checkpoint key, which
-     * forces a full copy.
+     * Returns advice on how to continue. If the two sides differ ({@code FINDINGS}), no later cut-over can succeed. The advice is then to
+     * delete sync's checkpoint key, which forces a full copy. The key's hash tag is fixed.
      */
     private String adviceAfterFailure(CutOverFacts facts) {
         return "sync keeps running"

@@ -22,7 +22,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code lockstep restore}: restores a backup to a point in time (a "moment"). */
+/**
+ * {@code lockstep restore}: restores a backup to a point in time (a "moment"). A {@code Restore} is the selected point, and a {@code Load}
+ * writes its data to a deployment. The records named {@code ...Facts} are results that print as text or as JSON.
+ */
 @Command(
         name = "restore",
         description = {
@@ -162,6 +165,7 @@ public final class RestoreCommand implements Callable<Integer> {
         Output output = common.output();
         LoadProgress progress = new LoadProgress(output, Duration.ofSeconds(1));
         if (list) {
+            // A backup is stale if its source no longer receives the application's writes.
             progress.warnIfStale(folder);
             return list(output);
         }
@@ -176,7 +180,7 @@ public final class RestoreCommand implements Callable<Integer> {
             }
             output.result(facts, facts::print);
             LoadFacts load = facts.load();
-            // Anything that --salvage has left out is a finding. There is no load with --into.
+            // Exit with FINDINGS (3) if --salvage has skipped data. The load is null with --into.
             return !facts.leftOut().isEmpty() ? ExitCode.FINDINGS : load == null ? ExitCode.OK : load.exitCode();
         });
     }
@@ -209,6 +213,7 @@ public final class RestoreCommand implements Callable<Integer> {
         if (expiry == Expiry.AS_THEN) {
             throw common.usageError("--into writes the true expiry times; for --expiry as-then use --to");
         }
+        // False: --salvage is not available with --into.
         Restore restore = until.resolve(folder, false);
         return RestoreFacts.of(restore, null, restore.into(folders, progress));
     }

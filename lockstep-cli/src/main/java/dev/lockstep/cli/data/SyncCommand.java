@@ -290,12 +290,14 @@ public final class SyncCommand implements Callable<Integer> {
         validateMemberOptions();
         SyncSettings settings = common.validate(() ->
                 applyOptions(Sync.from(deployments.from()).to(deployments.to())).member(member));
+        // The address and token of the HTTP server; empty without --listen.
         Optional<Access> access = common.validate(serviceOptions::httpAccess);
         Verify verify = common.validate(() -> newVerify().rate(serviceOptions.verifyRate()));
         if (dryRun) {
             return StopSignal.run(ExitCode.INTERRUPTED, () -> preflight(settings, output));
         }
         SyncLog log = new SyncLog(output, serviceOptions.isLogEnabled());
+        // The arguments: the exit code after Ctrl-C, the task, and what to do after Ctrl-C.
         return StopSignal.run(
                 untilCaughtUp || cutOver ? ExitCode.INTERRUPTED : ExitCode.OK,
                 () -> run(settings, access, verify, log, output),
@@ -367,6 +369,7 @@ public final class SyncCommand implements Callable<Integer> {
             throws InterruptedException {
         SyncRateTracker rates = new SyncRateTracker(
                 deployments.from().toString(), deployments.to().toString(), member);
+        // The service runs the HTTP server of --listen and the periodic comparison of --verify-every.
         try (SyncService service = new SyncService(rates, member)) {
             // First, so that a port that is taken leaves the servers untouched.
             access.map(service::listen).ifPresent(uri -> log.printMessage("Listening on " + uri));
@@ -389,6 +392,8 @@ public final class SyncCommand implements Callable<Integer> {
                     log.info("The cut-over is done, and the copy has ended. A restarted sync refuses this target");
                     return ExitCode.OK;
                 }
+                // With --cut-over, the copy has caught up, so cut over now. Otherwise report the ordered cut-over, if
+                // there was one.
                 return cutOver
                         ? cutOver(sync, output)
                         : cutOverResult.map(end -> report(end, output)).orElse(ExitCode.OK);
@@ -406,6 +411,7 @@ public final class SyncCommand implements Callable<Integer> {
             throws InterruptedException {
         // Check at least once a second, so that a failure ends the command even if --interval is long.
         Duration pollInterval = Collections.min(List.of(serviceOptions.interval(), MAX_POLL_INTERVAL));
+        // Redraw in place only for plain text, and if stdout (descriptor 1) is a terminal.
         try (Screen screen =
                 Screen.open(output, !output.isJson() && !serviceOptions.isLogEnabled() && Output.isTerminal(1))) {
             Consumer<SyncFacts> show =
@@ -428,6 +434,7 @@ public final class SyncCommand implements Callable<Integer> {
                 show.accept(rates.summarize(sync.progress()));
                 return Optional.empty();
             }
+            // From now on, the copy executes requests from "lockstep cut-over".
             sync.acceptOrders(newVerify(), log);
             Optional<OrderedCutOver> cutOverResult;
             do {

@@ -109,7 +109,10 @@ final class SyncLog implements SyncListener, CutOverListener {
         }
     }
 
-    /** Throws if the copy waits for an empty source, because a command that awaits the end would wait forever. */
+    /**
+     * Throws if the copy is on hold because the source is empty while the target has keys. A command that waits for the copy to catch up
+     * would otherwise wait forever.
+     */
     void throwIfSourceIsEmpty() {
         if (waitsForEmptySource) {
             throw new SyncException(

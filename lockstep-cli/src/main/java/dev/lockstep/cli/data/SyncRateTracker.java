@@ -30,7 +30,9 @@ final class SyncRateTracker {
 
     private final String from;
     private final String to;
+    /** This process's share of the copy, such as 0/3; null if one process copies everything. */
     private final @Nullable String member;
+
     private final Map<String, ArrayDeque<Sample>> samples = new HashMap<>();
 
     /** The progress of one shard at one moment. */
@@ -48,6 +50,7 @@ final class SyncRateTracker {
         this.member = member.isOnly() ? null : member.toString();
     }
 
+    /** Records a sample, and returns each shard's progress with its keys and bytes per second. "In step" means caught up. */
     synchronized SyncFacts summarize(SyncProgress current) {
         List<ShardFacts> shards = new ArrayList<>();
         for (SyncProgress.Lane progress : current.lanes()) {
@@ -73,6 +76,7 @@ final class SyncRateTracker {
                 .map(SyncProgress.Lane::phase)
                 .min(Comparator.naturalOrder())
                 .orElse(SyncProgress.Phase.CONNECTING);
+        // Streaming means that the full copy is done, and later changes are being applied.
         boolean streaming = SyncFacts.isStreaming(phase);
         // The remaining time is known if each shard either has an estimate, or has finished its full copy and so has a
         // lag.
@@ -88,6 +92,7 @@ final class SyncRateTracker {
                 endIsKnown ? aggregate(shards, ShardFacts::secondsLeft, Math::max) : null,
                 streaming ? aggregate(shards, ShardFacts::lagBytes, Long::sum) : null,
                 streaming ? aggregate(shards, ShardFacts::lagMillis, Math::max) : null,
+                // The problem of the first shard that is held up, if any.
                 current.lanes().stream()
                         .filter(SyncProgress.Lane::isHindered)
                         .map(shard -> (shards.size() > 1 ? shard.shard() + ": " : "") + shard.trouble())
@@ -135,6 +140,7 @@ final class SyncRateTracker {
         return recent.element();
     }
 
+    /** The byte counter of the current phase: snapshot bytes during the full copy, and otherwise the applied replication offset. */
     private static long bytes(SyncProgress.Lane progress) {
         return progress.phase() == SyncProgress.Phase.FULL_COPY ? progress.snapshotBytes() : progress.applied();
     }

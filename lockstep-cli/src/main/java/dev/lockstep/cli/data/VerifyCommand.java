@@ -24,7 +24,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code lockstep verify}: compares two deployments, or checks the integrity of a backup. */
+/**
+ * {@code lockstep verify}: compares two deployments, or checks the integrity of a backup. A "moment" is a restore point, and a gap is a
+ * period without one. The records named {@code ...Facts} are results that print as text or as JSON.
+ */
 @Command(
         name = "verify",
         modelTransformer = DeploymentPair.NotRequired.class,
@@ -153,7 +156,7 @@ public final class VerifyCommand implements Callable<Integer> {
             Verify verify = common.validate(this::configureVerify);
             return StopSignal.run(ExitCode.INTERRUPTED, () -> run(verify, output));
         }
-        // the message omits the text, which may contain a password
+        // Reject a URI given as the folder. The message does not quote it, since it may contain a password.
         if (files.toString().matches("(?is)(redis|valkey)[a-z-]*:/.*")) {
             throw common.usageError("Expected a folder. Give URIs with --from and --to");
         }
@@ -181,6 +184,8 @@ public final class VerifyCommand implements Callable<Integer> {
             load.listener(progress).run();
             compared = VerifyFacts.of(deployments, keys, member, compare(verify, output));
         }
+        // restores() is the time of the latest restore point, if that can be restored. A backup is stale if its source
+        // no longer receives the application's writes.
         FolderFacts.AgeCheck age = maxAge == null
                 ? null
                 : FolderFacts.AgeCheck.of(
@@ -205,6 +210,7 @@ public final class VerifyCommand implements Callable<Integer> {
             BackupState.of(files); // throws unless the folder is a backup, since only a backup has an age
             return FolderCheck.of(files, progress);
         } catch (SyncException e) {
+            // A result with nothing read, no restore point, and the error as its only damage.
             return new FolderCheck(
                     new FileCheck(Optional.empty(), 0, 0, 0, List.of(String.valueOf(e.getMessage())), List.of()),
                     Optional.empty());

@@ -40,11 +40,12 @@ record DatabaseFacts(
     record PodFacts(String kind, int pod, long fromMillis, long healedMillis) {}
 
     /**
-     * One database fault. A time is -1 if the drill ended before it.
+     * One database fault, and how soon writers recovered from it. A time is -1 if the drill ended before it.
      *
-     * @param alone whether no other fault postponed {@code dueMillis}
+     * @param alone false if another fault postponed the recovery deadline
+     * @param healedMillis when the fault was removed
      * @param backWithoutCacheMillis when a writer that uses no cache recovered, as a baseline
-     * @param dueMillis when the writers of Lockstep's caches should have recovered on an idle machine
+     * @param dueMillis the recovery deadline: when the writers of Lockstep's caches should have recovered on an idle machine
      * @param backMillis when the writers recovered, by cache name
      */
     record OutageFacts(
@@ -63,11 +64,13 @@ record DatabaseFacts(
      * @param disagreements violations of its consistency guarantee, by kind
      * @param oldReadsAllowed stale reads that its guarantee allows
      * @param hits the hit ratio, from 0 to 1
-     * @param calmHits the hit ratio outside of faults; -1 if there was no such time, as with the latencies
-     * @param partMedianMicros the latency that it added to a transaction, outside of faults
+     * @param calmHits the hit ratio while no fault was active; -1 if there was no such time
+     * @param partMedianMicros the median latency that the cache added to a transaction while no fault was active; -1 if there was no such
+     *     time
      * @param readsFromReplica misses that were loaded from a database replica
-     * @param oldReadsExcused stale values among those that are not violations
-     * @param transactionsRefused transactions that failed after the {@code dueMillis} of a fault
+     * @param oldReadsExcused reads from a replica that were stale, but do not count as violations
+     * @param nearHits hits in the in-process cache
+     * @param transactionsRefused transactions that failed after the recovery deadline of a fault
      */
     record CacheFacts(
             String name,

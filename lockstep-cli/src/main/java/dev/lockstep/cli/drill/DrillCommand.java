@@ -113,6 +113,7 @@ public final class DrillCommand implements Callable<Integer> {
         return StopSignal.run(ExitCode.INTERRUPTED, task);
     }
 
+    /** Validates the options, and returns the task that runs the drill or the campaign. */
     private Callable<ExitCode> plan(Output output) {
         DrillProgress progress = new DrillProgress(output);
         if (campaignSize != null) {
@@ -131,6 +132,7 @@ public final class DrillCommand implements Callable<Integer> {
 
     private Campaign planCampaign(int count, DrillProgress progress) {
         return switch (options.workload()) {
+            // True: this is a campaign, whose faults are always drawn from the seed.
             case CLIENT -> new Campaign(options.clientSettings(true), count, out, progress);
             case SYNC -> new Campaign(options.copySettings(), count, out, progress);
             case DATABASE -> new Campaign(options.databaseSettings(), count, out, progress);

@@ -225,7 +225,7 @@ final class DrillOptions {
                         "the workload is client, sync or database; got '" + workload + "'"));
     }
 
-    /** Throws an IllegalArgumentException for a value that is out of its range, or that has no meaning for caches. */
+    /** Returns the settings for {@code --workload database}. Throws IllegalArgumentException for an invalid or inapplicable option. */
     DatabaseDrillSettings databaseSettings() {
         rejectSyncOptions();
         rejectIfSet("--demo", demo ? true : null, "leave it out");
@@ -296,7 +296,7 @@ final class DrillOptions {
         rejectIfSet("--without-psync", withoutPsync, advice);
     }
 
-    /** Throws an IllegalArgumentException for a value that is out of its range, or that has no meaning for a copy. */
+    /** Returns the settings for {@code --workload sync}. Throws IllegalArgumentException for an invalid or inapplicable option. */
     CopyDrillSettings copySettings() {
         rejectDatabaseOptions();
         rejectIfSet("--demo", demo ? true : null, "leave it out");
@@ -328,7 +328,11 @@ final class DrillOptions {
         }
     }
 
-    /** Throws an IllegalArgumentException for a value that is out of its range, or that has a meaning only for a copy. */
+    /**
+     * Returns the settings for {@code --workload client}. Throws IllegalArgumentException for an invalid or inapplicable option.
+     *
+     * @param isCampaign whether a series of drills with consecutive seeds will run
+     */
     DrillSettings clientSettings(boolean isCampaign) {
         rejectDatabaseOptions();
         rejectSyncOptions();

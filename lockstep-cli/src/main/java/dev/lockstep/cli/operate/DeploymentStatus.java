@@ -133,7 +133,11 @@ record DeploymentStatus(
         }
     }
 
-    /** @param deployment what the watcher has found, which may differ from the URI: a redis:// address may lead to a cluster */
+    /**
+     * Builds the status from one observation of the servers.
+     *
+     * @param deployment the deployment as discovered, which may differ from the URI: a redis:// address may lead to a cluster
+     */
     static DeploymentStatus of(String uri, Deployment deployment, Snapshot snapshot, @Nullable BackupReport backup) {
         List<Finding> findings = findings(snapshot, backup);
         Topology topology = snapshot.topology();
@@ -210,7 +214,8 @@ record DeploymentStatus(
 
     private static NodeStatus replica(Deployment deployment, Shard shard, Node node) {
         Node primary = shard.primary();
-        // A hidden replica cannot be queried, so only its lag, from the primary's INFO, is known.
+        // A hidden replica is known only by an address that this process cannot reach. Only its lag is available, from
+        // its entry in the primary's INFO (listed()).
         return HiddenReplica.of(deployment, shard, node)
                 .map(hidden -> new NodeStatus(
                         node.address().toString(),
@@ -239,6 +244,9 @@ record DeploymentStatus(
         return !node.reachable() && node.isAsked() && node.info() == null && shard.hasInStep(node);
     }
 
+    /**
+     * Builds a node's status. {@code primary} is the node against which lag is measured; null if there is none, or for the primary itself.
+     */
     private static NodeStatus node(Node node, @Nullable Node primary, boolean hidden) {
         ReplicationInfo info = node.info();
         if (info == null) {

@@ -87,6 +87,8 @@ public final class DoctorCommand implements Callable<Integer> {
                         deployments.stream().map(NamedDeployment::name),
                         backupFolders.stream().map(Path::toString))
                 .toList();
+        // Removes the findings that the user has acknowledged with --accept. They are listed separately, and do not
+        // affect the exit code.
         AcceptedFindings accepted = common.validate(() -> accept.newFilter(names));
         return StopSignal.run(ExitCode.INTERRUPTED, () -> run(output, accepted));
     }
@@ -107,6 +109,7 @@ public final class DoctorCommand implements Callable<Integer> {
             backups.forEach(backup -> stdout.lines(DoctorText.lines(backup)));
             stdout.lines(accepted.lines());
         });
+        // servers() counts the servers that answered.
         if (reports.stream().anyMatch(report -> report.servers() == 0)) {
             return ExitCode.CANNOT_CONNECT;
         }

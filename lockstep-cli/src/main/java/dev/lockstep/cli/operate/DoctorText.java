@@ -25,8 +25,9 @@ import org.jline.utils.AttributedStringBuilder;
 import org.jline.utils.AttributedStyle;
 
 /**
- * Formats the report of {@code lockstep doctor}. Prose is escaped or commented out by {@link ShellText}, so that pasting the whole report
- * into a shell runs only its suggested fixes.
+ * Formats the report of {@code lockstep doctor}, so that pasting the whole report into a shell runs only its suggested fixes.
+ * {@code ShellText.inert} quotes text that a shell would act on, {@code remark} also prefixes the no-op command {@code :}, and
+ * {@code pastable} turns a line into a remark unless it is a command.
  */
 final class DoctorText {
 

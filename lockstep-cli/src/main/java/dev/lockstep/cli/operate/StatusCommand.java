@@ -97,6 +97,7 @@ public final class StatusCommand implements Callable<Integer> {
     }
 
     private ExitCode run(Output output) throws InterruptedException {
+        // An Observation polls the servers, and provides snapshots of their state and problems (findings).
         try (Observation observation = new Observation(deployment)) {
             try {
                 observation.awaitPrimary();
@@ -114,6 +115,7 @@ public final class StatusCommand implements Callable<Integer> {
     }
 
     private ExitCode showOnce(Observation observation, Output output) {
+        // A settled snapshot has only the findings that two checks, one second apart, both show.
         Snapshot snapshot = observation.settledSnapshot();
         DeploymentStatus status = toStatus(observation, snapshot);
         show(status, output::lines, output);
@@ -138,6 +140,7 @@ public final class StatusCommand implements Callable<Integer> {
 
     private ExitCode watch(Observation observation, Duration interval, Output output) throws InterruptedException {
         try (Screen screen = Screen.open(output, !output.isJson())) {
+            // Stop when stdout is closed, as by the end of a pipe.
             while (output.hasReader()) {
                 show(toStatus(observation, observation.snapshot()), screen, output);
                 Thread.sleep(interval.toMillis());

@@ -86,7 +86,9 @@ public final class SwitchoverCommand implements Callable<Integer> {
         }
     }
 
-    /** Refuses an address behind which somebody else decides on the primary, or whose offsets cannot be compared. */
+    /**
+     * Refuses a single redis:// address, whose clients this command cannot redirect, and a deployment that hides its replication offsets.
+     */
     private void rejectUnsupportedEndpoint(TopologyWatcher watcher) {
         String advice = "If a managed service or a proxy is behind it, start the failover there";
         if (deployment.mode() == Deployment.Mode.STANDALONE) {

@@ -75,7 +75,12 @@ public final class CommonOptions {
         return output(false);
     }
 
-    /** @param asService whether events and failures go into a log with times, and a server that is not ready gives exit code 4 */
+    /**
+     * Sets up logging, and returns where to print.
+     *
+     * @param asService whether the command runs as a service. Events and failures are then logged with timestamps, and a server that is not
+     *     ready gives exit code 4 (cannot connect) instead of 1
+     */
     public Output output(boolean asService) {
         service = asService;
         if (debug || verbose) {

@@ -49,6 +49,7 @@ final class ConfigFile {
     /** The indentation, key or dash before a value, and tabs at the end of a line. The YAML parser rejects tabs in these places. */
     private static final Pattern MARGIN = Pattern.compile("(?m)^[ \t]*+(?:[\\w-]++:|-)?[ \t]*+|\t++(?= *+(?:#|$))");
 
+    /** A single-quoted or double-quoted YAML string. */
     private static final String QUOTED = "(?:(?:'[^']*+')++|\"(?:[^\"\\\\]++|\\\\(?s:.))*+\")";
     /** Quoted text inside a list. Here and in the patterns below, an underscore stands for {@link #BLANK}. */
     private static final String QUOTED_ITEM = "(?<=_|[,\\[\n])" + QUOTED;
@@ -138,6 +139,8 @@ final class ConfigFile {
             String key = Objects.requireNonNullElse(line.group("key"), "");
             String gap = line.group("gap");
             String value = line.group("plain");
+            // For a list or quoted text, also normalize the blanks around the items. For a plain value, normalize only
+            // the key and the gap, and only if they are not valid YAML already.
             if (value == null) {
                 value = SEPARATOR
                         .matcher(line.group("delimited"))
@@ -151,6 +154,7 @@ final class ConfigFile {
         return line.appendTail(result).toString();
     }
 
+    /** Removes zero-width characters, and replaces each horizontal whitespace character with a space. */
     private static String plainSpaces(String text) {
         return text.replaceAll("\\p{Cf}", "").replaceAll("\\h", " ");
     }

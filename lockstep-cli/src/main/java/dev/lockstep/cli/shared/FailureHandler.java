@@ -132,7 +132,8 @@ public final class FailureHandler
         if (common.isDebug()) {
             failure.printStackTrace(err);
         }
-        // Only for a service, because the scripts of earlier releases expect 1 from a server that is not ready.
+        // A server that is not ready gives CANNOT_CONNECT only if the command runs as a service (with a timestamped
+        // log). Otherwise it gives 1, which scripts written for earlier releases expect.
         boolean retryable = common.isService() && failure instanceof SyncException e && e.serverWasNotReady();
         return retryable ? ExitCode.CANNOT_CONNECT.code() : getExitCode(failure);
     }
@@ -153,7 +154,7 @@ public final class FailureHandler
                         .collect(Collectors.joining());
     }
 
-    /** Whether the line is an indented suggestion that is already written for a shell. */
+    /** Whether the line is an indented shell command, either runnable or commented out for the operator to enable (a "decision"). */
     private static boolean isForShell(String line) {
         return line.startsWith("  ") && (ShellText.isCommand(line.strip()) || ShellText.isDecision(line.strip()));
     }

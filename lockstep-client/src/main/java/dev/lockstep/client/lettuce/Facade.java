@@ -26,7 +26,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Lettuce's typed API (about 500 methods, sync and async) over a {@link Dispatcher} instead of a socket. */
+/**
+ * A Lettuce connection without a socket. It offers Lettuce's typed API (about 500 methods, sync and async), and passes each command to a
+ * {@code Dispatcher}, which routes and executes it.
+ */
 public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implements StatefulRedisConnection<K, V> {
     /* The "implements" is needed, since Lettuce's pools see only the interfaces that the class itself names. */
 
@@ -141,7 +144,10 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
         return api;
     }
 
-    /** Refuses before Lettuce sees the command. Once Lettuce has seen a MULTI, it adds other threads' commands to it. */
+    /**
+     * Fails a command that the dispatcher does not allow, before Lettuce processes it. Otherwise a refused MULTI would make Lettuce treat
+     * other threads' commands as part of a transaction.
+     */
     @Override
     public <T> RedisCommand<K, V, T> dispatch(RedisCommand<K, V, T> command) {
         RuntimeException refusal = dispatcher.refusal(command);

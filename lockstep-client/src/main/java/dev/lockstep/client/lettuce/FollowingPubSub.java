@@ -45,7 +45,9 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
     private final Set<ByteBuffer> shardChannels = ConcurrentHashMap.newKeySet();
     private final Set<ByteBuffer> eventChannels = ConcurrentHashMap.newKeySet();
     private final Set<ByteBuffer> eventPatterns = ConcurrentHashMap.newKeySet();
+    /** Passes the messages of this connection, and of the connections to other shards, to the application's listeners one at a time. */
     private final PubSubMultiplexer<K, V> multiplexer = new PubSubMultiplexer<>();
+
     private volatile Runnable onKeyEvents = () -> {};
     private volatile Runnable onReconnect = () -> {};
     private volatile Supplier<@Nullable Spans> spans = () -> null;
@@ -90,6 +92,8 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
      * {@link #onReconnect} hook.
      */
     public CompletableFuture<String> info(String section) {
+        // This keyword sends INFO, but looks like PING to Lettuce, which may reject INFO on a connection that it
+        // considers subscribed.
         AsyncCommand<K, V, String> info = new AsyncCommand<>(new Command<>(
                 new InfoBeforeSubscribing(), new StatusOutput<>(codec), new CommandArgs<>(codec).add(section)));
         super.dispatch(info);

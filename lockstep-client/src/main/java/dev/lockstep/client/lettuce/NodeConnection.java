@@ -55,7 +55,10 @@ public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], by
         eventLoop().execute(task);
     }
 
-    /** Netty polls its sockets before it takes up scheduled tasks. */
+    /**
+     * Runs the task after the event loop has read any pending input, unless the socket has closed. A delay of 0 suffices, since Netty polls
+     * its sockets before it runs scheduled tasks.
+     */
     @Override
     public void afterReading(Runnable task) {
         StallAwareTimeout.schedulerOf(eventLoop()).schedule(0, () -> {

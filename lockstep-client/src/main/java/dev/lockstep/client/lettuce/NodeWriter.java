@@ -22,7 +22,10 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** The writing end of one node connection. It also knows the connection's event loop. */
+/**
+ * Writes commands to the Netty channel of one Lettuce connection. It adds an efficient write of whole batches, and keeps Lettuce's
+ * automatic AUTH out of transactions.
+ */
 final class NodeWriter implements RedisChannelWriter {
     /* Lettuce sends AUTH by itself when a provider gives new credentials. Between MULTI and EXEC the server would queue the AUTH, and
      * put its reply among those of the transaction. So the writer delays it until the transaction has ended. */

@@ -10,8 +10,9 @@ import java.nio.charset.StandardCharsets;
 import java.util.function.Consumer;
 
 /**
- * A command whose sender decides when and how the caller sees it complete. If the socket fails, only the sender learns of that, and
- * gives the caller a more precise exception.
+ * A command wrapper that intercepts completion. A reply goes to the {@code Sender} (the client component that wrote the command), which
+ * decides when the application receives it. A socket failure also goes only to the sender, which gives the application a more precise
+ * exception.
  */
 public final class ObservedCommand<K, V, T> extends CommandWrapper<K, V, T> {
 
@@ -61,7 +62,10 @@ public final class ObservedCommand<K, V, T> extends CommandWrapper<K, V, T> {
         return reply;
     }
 
-    /** Records the reply and keeps it from the caller's codec, so that {@link #deliver} can report a codec's failure in its place. */
+    /**
+     * Returns a buffer for the raw reply instead of the caller's output. The caller's codec then runs only in {@code deliver}, where its
+     * failure affects only this command.
+     */
     @Override
     @SuppressWarnings("unchecked")
     public CommandOutput<K, V, T> getOutput() {

@@ -21,7 +21,9 @@ import org.springframework.util.ClassUtils;
 final class CacheExtender {
 
     final String managerName;
+    /** Calls the manager's non-public methods. */
     final CacheManagerAccessor accessor;
+    /** What the caches of the manager's writer share, such as the connection factory and the outage tracker. */
     final LockstepCache.Context context;
 
     /**
@@ -33,6 +35,10 @@ final class CacheExtender {
     /** Whether the manager overrides {@code getCache}, for example to append a tenant. */
     final boolean hasComputedNames;
 
+    /**
+     * The configured cache patterns, and the warnings for the user. A <em>limitation</em> says that a property has no effect on a cache; a
+     * <em>caveat</em>, that it may do less than expected.
+     */
     private final CacheFeatures features;
 
     /** @throws IllegalStateException if the manager cannot be extended; the message says why */
@@ -49,13 +55,17 @@ final class CacheExtender {
 
     /** Whether the cache of this name should be extended. */
     boolean covers(String name) {
+        // The second argument of match() says whether to ignore a suffix such as #30m.
         return isAutoConfigured
                 || features.properties.caching().allManagers()
                 || features.databaseNames.match(name, true) != null
                 || features.nearNames.match(name, true) != null;
     }
 
-    /** Returns the cache itself if no property applies, or it cannot be extended. */
+    /**
+     * Returns the replacement for a cache. Returns the cache itself if no property applies, if it is already extended, or if it cannot be
+     * extended. A {@code RedisCacheAdapter} is a database cache presented as a {@code RedisCache}.
+     */
     RedisCache extend(RedisCache cache, boolean isTransactionAware) {
         String name = cache.getName();
         String databasePattern = matchOrWarn(CacheFeatures.DATABASE_PREFIX, features.databaseNames, name);
@@ -134,6 +144,12 @@ final class CacheExtender {
         return isAutoConfigured || writer == accessor.writer() ? context : features.contextOf(writer);
     }
 
+    /**
+     * Creates an outage-tolerant cache that uses Spring's own entry format.
+     *
+     * @param nearPattern the configured near-cache pattern; null for no near cache
+     * @param hasDatabaseCache whether a database cache has the same name, and may store entries in its own format at the same keys
+     */
     private LockstepCache createOrdinaryCache(
             RedisCache cache, @Nullable String nearPattern, boolean hasDatabaseCache) {
         LockstepCache.Context cacheContext = contextOf(cache);
@@ -201,6 +217,10 @@ final class CacheExtender {
         }
     }
 
+    /**
+     * Collects what a database cache needs to replace this cache. That includes two ordinary caches: one that serves reads during a
+     * migration, and one without a near cache that evicts entries in Spring's format.
+     */
     private CacheDefinition define(RedisCache cache, @Nullable String nearPattern, boolean isTransactionAware) {
         LockstepCache.Context cacheContext = contextOf(cache);
         boolean isCustom = WriterParts.isCustom(cacheContext.writer());

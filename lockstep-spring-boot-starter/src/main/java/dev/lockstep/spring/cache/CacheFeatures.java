@@ -32,9 +32,18 @@ final class CacheFeatures implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(CacheFeatures.class);
 
+    /**
+     * What all caches of one connection factory share.
+     *
+     * @param outages lets the caches bypass unreachable shards
+     * @param loads coalesces concurrent loads of a key, across threads and processes
+     */
     private record FactoryState(OutageTracker outages, SharedLoads loads) {}
 
-    /** All caches of one manager that a pattern covers share a near cache, so that tenants do not multiply it. */
+    /**
+     * Identifies a near cache. The caches of one manager that match a pattern such as {@code role:*} share it, so that per-tenant caches do
+     * not each allocate their own.
+     */
     private record NearKey(String manager, LockstepConnectionFactory factory, String pattern) {}
 
     final LockstepCacheProperties properties;
@@ -70,7 +79,11 @@ final class CacheFeatures implements AutoCloseable {
                 || !databaseNames.patterns().isEmpty();
     }
 
-    /** @throws IllegalStateException if Lockstep cannot work with this writer; the message says why */
+    /**
+     * Returns the collaborators for the caches of this writer, whose internals are read by reflection.
+     *
+     * @throws IllegalStateException if Lockstep cannot work with this writer; the message says why
+     */
     LockstepCache.Context contextOf(RedisCacheWriter writer) {
         WriterParts parts = WriterParts.of(writer);
         if (!(parts.factory() instanceof LockstepConnectionFactory factory)) {

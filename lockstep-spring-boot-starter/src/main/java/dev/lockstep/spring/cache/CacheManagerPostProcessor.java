@@ -35,8 +35,11 @@ import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
- * Finds every {@link RedisCacheManager}, even inside a composite or a resolver, and <em>extends</em> it: a {@link CacheExtender} replaces
- * its caches by Lockstep's. Spring Boot's own manager is replaced; the application's are modified in place.
+ * Finds every {@code RedisCacheManager}, even inside a composite or a resolver, and <em>extends</em> it: a {@code CacheExtender} replaces
+ * its caches with Lockstep's, which tolerate Redis outages, keep an in-process copy, or stay consistent with a database.
+ *
+ * <p>Spring Boot's own manager is replaced by a {@code LockstepCaches} manager. The application may hold direct references to its own
+ * managers, so these keep their identity, and only their internal cache map is replaced.
  */
 final class CacheManagerPostProcessor
         implements BeanPostProcessor, BeanFactoryPostProcessor, ExtendedManagers, AutoCloseable {
@@ -44,7 +47,9 @@ final class CacheManagerPostProcessor
     private static final Logger log = LoggerFactory.getLogger(CacheManagerPostProcessor.class);
 
     private final ConfigurableListableBeanFactory beans;
+    /** The operations of the application's cache annotations, by cache name. */
     private final SingletonSupplier<Map<String, List<CacheOperation>>> operations;
+
     private final AtomicReference<@Nullable CacheFeatures> features = new AtomicReference<>();
     private final Map<RedisCacheManager, CacheExtender> extenders =
             Collections.synchronizedMap(new IdentityHashMap<>());
@@ -59,6 +64,7 @@ final class CacheManagerPostProcessor
         operations = SingletonSupplier.of(() -> AnnotatedNames.findOperations(beans));
     }
 
+    /** The cache properties and the state that all managers share, created on first use. */
     CacheFeatures features() {
         if (features.get() == null) { // without a lock, since this creates beans
             features.compareAndSet(
@@ -71,7 +77,10 @@ final class CacheManagerPostProcessor
         return Objects.requireNonNull(features.get());
     }
 
-    /** Spring would add this post-processor only after it has made other post-processors, and these may need the caches. */
+    /**
+     * Registers the post-processing early. Spring would register it only after creating the other post-processors, which may already need
+     * the caches.
+     */
     @Override
     public void postProcessBeanFactory(ConfigurableListableBeanFactory factory) {
         // Register a separate object. Spring would count this one twice, and then warn that each bean missed a
@@ -141,6 +150,7 @@ final class CacheManagerPostProcessor
                 any -> "Lockstep cannot extend the cache manager " + manager + ", since " + cause.getMessage());
     }
 
+    /** Finds the Redis cache managers in a bean, by following its fields that hold managers or resolvers. */
     private static List<RedisCacheManager> managersWithin(Object bean) {
         return Delegates.find(bean, RedisCacheManager.class, CacheManager.class, CacheResolver.class).stream()
                 .filter(manager -> !AopUtils.isAopProxy(manager))
@@ -231,7 +241,9 @@ final class CacheManagerPostProcessor
                         : ". Expected a RedisCacheManager");
     }
 
-    /** The manager that is configured for this cache, or else the default one. */
+    /**
+     * The extender of Spring Boot's manager; else that of a manager with a configuration for this cache; else that of the default manager.
+     */
     CacheExtender extenderOf(String cache) {
         return extenders().stream()
                 .filter(extender -> extender.isAutoConfigured

@@ -50,10 +50,15 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
         return ineffective;
     }
 
+    /**
+     * Checks each cache name or pattern that is configured under one property prefix ({@code group}), and adds the failures to
+     * {@code ineffective}.
+     */
     private void check(String group, CacheNames names, Map<String, String> ineffective) {
         boolean isDatabase = group.equals(CacheFeatures.DATABASE_PREFIX);
         for (String pattern : names.patterns()) {
             String property = CacheNames.property(group, pattern);
+            // Non-null if no cache manager at all was extended.
             String inactiveReason = managers.inactiveReason();
             if (inactiveReason != null) {
                 ineffective.put(property, inactiveReason);
@@ -89,7 +94,10 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
         }
     }
 
-    /** The cache that an annotation gets, and those that it delegates to. */
+    /**
+     * The layers of the referenced cache: the cache that the manager returns, and the caches that it wraps. Empty if it cannot be resolved
+     * now.
+     */
     private static List<Cache> layersOf(CacheReference reference) {
         try {
             Cache cache = reference.manager().getCache(reference.name());
@@ -132,6 +140,7 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
         return references;
     }
 
+    /** Explains why the referenced cache was not replaced as configured; null if it was. */
     private @Nullable String whyNotExtended(
             CacheReference reference, List<Cache> layers, boolean isDatabase, CacheNames names) {
         Cache redisLayer =

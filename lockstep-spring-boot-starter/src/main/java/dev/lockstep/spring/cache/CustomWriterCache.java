@@ -20,7 +20,9 @@ final class CustomWriterCache extends LockstepCache {
 
     private final RedisCache original;
     private final WriterProbe probe;
+    /** Tracks unreachable shards. Reads of their keys count as misses, and changed keys are deleted once the shard is back. */
     private final OutageTracker outages;
+    /** Called for each untracked call, to warn that the configured features do not apply. */
     private final Runnable onBypass;
     /** Whether a database cache (lockstep-readthrough) has the same name, and may store entries in its own format at these keys. */
     private final boolean hasDatabaseCache;
@@ -139,7 +141,7 @@ final class CustomWriterCache extends LockstepCache {
         return removed[0];
     }
 
-    /** Some writers take a star in a key for a wildcard. */
+    /** Whether evicting this key may affect other Redis keys. Some writers treat an asterisk in a key as a wildcard. */
     private boolean mayEvictOthers(Object key) {
         return convertKey(key).contains("*") || isUntracked(key);
     }
@@ -156,6 +158,10 @@ final class CustomWriterCache extends LockstepCache {
         return false;
     }
 
+    /**
+     * Runs a change either directly on Spring's original cache, or with outage tracking. A direct change may affect unknown keys, so it
+     * drops all near-cache entries under this thread's key prefix (the "scope").
+     */
     private void applyChange(boolean isDirect, Runnable direct, Runnable tracked) {
         if (isDirect) {
             direct.run();

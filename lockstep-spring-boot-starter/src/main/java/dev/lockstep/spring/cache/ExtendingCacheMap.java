@@ -23,7 +23,9 @@ import org.springframework.util.ReflectionUtils;
 @SuppressWarnings("serial")
 final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
 
+    /** Calls the manager's non-public methods, such as {@code getMissingCache} and {@code decorateCache}. */
     private final CacheManagerAccessor parts;
+
     private final CacheExtender extender;
     /** The caches that have already been through extension. */
     private final Map<String, Cache> resolved = new ConcurrentHashMap<>();
@@ -143,6 +145,7 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
         }
     }
 
+    /** Extends a {@code RedisCache} that is bare or inside Spring's transaction-aware decorator. Returns any other cache unchanged. */
     private Cache extendTarget(Cache cache) {
         if (!(targetOf(cache) instanceof RedisCache target)) {
             return cache;

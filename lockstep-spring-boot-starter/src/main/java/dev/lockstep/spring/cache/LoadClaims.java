@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
  * <p>The holder renews it while it loads, for up to a minute. If it dies, the claim expires and another process loads.
  */
 final class LoadClaims {
-    /* A lost claim costs only one more load. So plain commands renew and remove it, though another process may come between
-     * them, and the Redis user needs no permission for scripts. */
+    /* Renewal and release use GET followed by PEXPIRE or DEL. That is not atomic, but a lost claim costs only one extra load, and the Redis
+     * user needs no permission for scripts. */
 
     private static final byte[] SUFFIX = "~load".getBytes(StandardCharsets.UTF_8);
     private static final long CLAIM_TTL_MILLIS = 3000;
@@ -36,7 +36,11 @@ final class LoadClaims {
     private final String processId;
     private final AtomicLong claimCounter = new AtomicLong();
 
-    /** @param view of the primary: a replica may not have what another process has just written */
+    /**
+     * Creates the locks of one process.
+     *
+     * @param view a client handle that reads from the primary, since a replica may lack what another process has just written
+     */
     LoadClaims(Lockstep lockstep, View<?, ?> view, UUID processId) {
         this.lockstep = lockstep;
         this.redis = view.bytes().async();
@@ -91,7 +95,7 @@ final class LoadClaims {
             });
         }
 
-        /** The value may have come since the caller missed it. */
+        /** Completes the claim if the read finds a value that was stored after the caller's miss; else runs {@code otherwise}. */
         private void completeIfPresent(CompletionStage<byte[]> read, Runnable otherwise) {
             read.whenComplete((value, failure) -> {
                 if (value == null || !isValue.test(value)) {
@@ -126,7 +130,11 @@ final class LoadClaims {
         }
     }
 
-    /** Completes when the caller may load the key, or its value has appeared. */
+    /**
+     * Completes when the caller may load the key, or its value has appeared.
+     *
+     * @param isValue whether bytes found at the key are a usable cache value
+     */
     CompletableFuture<Claim> claim(byte[] key, Predicate<byte[]> isValue) {
         Claim claim = new Claim(key, isValue);
         claim.attempt(INITIAL_BACKOFF_MILLIS);
@@ -135,7 +143,8 @@ final class LoadClaims {
 
     /** Whether commands on different keys run in order. An endpoint that lacks some of Lockstep's guarantees may be a proxy over shards. */
     private boolean isSingleServer() {
-        // Version 0 means that the topology is not known yet.
+        // Version 0 means that the topology is not known yet. "Unkept promises" are the guarantees that the endpoint
+        // lacks.
         return lockstep.topology().version() != 0
                 && !lockstep.isCluster()
                 && lockstep.topology().unkeptPromises().isEmpty();

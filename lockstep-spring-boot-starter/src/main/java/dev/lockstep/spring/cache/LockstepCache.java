@@ -29,19 +29,18 @@ import org.springframework.data.redis.connection.RedisConnection;
 import reactor.core.publisher.Mono;
 
 /**
- * A Spring cache with the same bytes in Redis as Spring's own. It checks its in-process near cache first. While a shard is unreachable it
- * bypasses it, and marks changed keys as dirty, to delete them later. With {@code sync = true}, it loads a value once for all callers.
+ * A {@code RedisCache} that tolerates Redis outages, and stores the same bytes as Spring's. A read tries this JVM's unacknowledged
+ * asynchronous writes ({@code pendingChanges}), then the in-process <em>near</em> cache, then Redis. While a shard is unreachable,
+ * {@code outages} turns reads into misses, and marks written keys <em>dirty</em>, to delete them when the shard is back.
+ *
+ * <p>A <em>fill</em> stores a loaded value; a put that follows a recent miss is assumed to be a fill. With {@code sync = true}, one caller
+ * gets the ticket to load for all. A local write of the key <em>supersedes</em> that load, whose value must then not stay in Redis.
  *
  * <p>Prefix and key conversion may depend on the calling thread, so each call computes its Redis key before it defers any work.
  */
 sealed class LockstepCache extends RedisCache implements DeferredEvictions permits CustomWriterCache {
 
-    /**
-     * The collaborators shared by all caches of one writer.
-     *
-     * @param factory the writer's connection factory
-     * @param statistics the writer's statistics
-     */
+    /** A cache writer with its connection factory and statistics, and the other state that its caches share. */
     record Context(
             LockstepConnectionFactory factory,
             RedisCacheWriter writer,
@@ -61,10 +60,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     private final RecentMisses recentMisses = new RecentMisses();
     private final PendingChanges pendingChanges = new PendingChanges();
 
-    /**
-     * @param near null if there is no near cache
-     * @param hasDatabaseCache whether a database cache, which has another entry format, has the same name
-     */
+    /** Set {@code hasDatabaseCache} if a lockstep-readthrough cache of the same name may write its own format to these keys. */
     LockstepCache(
             String cacheName,
             RedisCacheConfiguration configuration,
@@ -138,6 +134,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         } catch (RuntimeException e) {
             throw translated(e);
         }
+        // Read again if the value may predate a write that this request's session has seen.
         return near.isFreshFor(redisKey, session) ? countAndDecode(redisKey, found) : super.lookup(key);
     }
 
@@ -341,7 +338,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         }
         if (mayBlock()) {
             Duration ttl = Expiries.of(this, key, value);
-            // A replica's miss does not show that there is a primary.
+            // The miss may have come from a replica while the primary is down. fill() waits only as long as a read.
             if (followsMiss && context.factory().readsFromReplicas()) {
                 outages.fill(scope(), redisKey, () -> store(redisKey, bytes, ttl));
             } else {
@@ -380,6 +377,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         try {
             getCacheWriter().put(getName(), redisKey, bytes, ttl);
         } catch (RuntimeException e) {
+            // A write that only lacks the replicas' confirmation may count as stored.
             if (!outages.toleratesUnconfirmed(e)) {
                 throw e;
             }
@@ -470,7 +468,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         }
     }
 
-    /** Whether to retry a DEL whose outcome is unknown. The client does not, as the count could differ; a cache can accept that. */
+    /** Whether to retry a DEL whose outcome is unknown. A retry may return a wrong count, which a cache can accept. */
     private static boolean isRetryable(Throwable failure, long startNanos) {
         return failure.getCause() instanceof OutcomeUnknownException
                 && System.nanoTime() - startNanos < DELETE_RETRY_WINDOW_NANOS;
@@ -538,6 +536,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
 
     void removeAll(CacheScope scope) {
         if (context.clearStrategy() != ClearStrategy.KEYS) {
+            // Runs the writer's own clear() on the pattern that the scope has captured.
             new PinnedKeyCache(this, scope.patternBytes()).clear();
             return;
         }

@@ -27,6 +27,7 @@ final class Outage {
     private static final int MAX_DIRTY_KEYS = 100_000;
 
     private static final int DELETE_BATCH_SIZE = 500;
+    /** Stands in place of a digest for a key that must be deleted whatever its value. */
     private static final String ALWAYS_DELETE = "";
 
     /**
@@ -39,6 +40,7 @@ final class Outage {
 
     private final LockstepConnectionFactory factory;
     private final byte[] probeKey;
+    /** Clears whole scopes in the background, with retries. */
     private final PendingClears pendingClears;
 
     /**
@@ -64,14 +66,21 @@ final class Outage {
     private final AtomicInteger skippedReads = new AtomicInteger();
     private final AtomicBoolean callFailed = new AtomicBoolean();
 
-    /** @param probeKey a key whose shard is back once it can be read */
+    /**
+     * Starts an outage.
+     *
+     * @param probeKey a key of the affected shard, which is read to test whether the shard is back
+     */
     Outage(LockstepConnectionFactory factory, byte[] probeKey, PendingClears pendingClears) {
         this.factory = factory;
         this.probeKey = probeKey;
         this.pendingClears = pendingClears;
     }
 
-    /** False while the outage is known only from the topology. Then only changes of keys that are already dirty are deferred. */
+    /**
+     * Whether a call has failed in this outage. Until then the outage is known only from the topology, and callers still send writes of
+     * keys that are not dirty.
+     */
     boolean hasFailedCall() {
         return callFailed.get();
     }
@@ -94,6 +103,7 @@ final class Outage {
         return digestByDirtyKey.containsKey(wrappedKey) || removing.contains(wrappedKey) || !overflowedScopes.isEmpty();
     }
 
+    /** Whether to try a read on a replica. After too many consecutive failures, only one read in {@code READS_PER_SAMPLE} is tried. */
     boolean allowsRead() {
         return readFailures.get() < MAX_READ_FAILURES || skippedReads.incrementAndGet() % READS_PER_SAMPLE == 0;
     }
@@ -130,7 +140,10 @@ final class Outage {
         return true;
     }
 
-    /** Whether the repair is under way. Changes then go to the shard: marking them dirty would keep a busy cache's repair from ending. */
+    /**
+     * Whether the shard is back and its dirty keys are being deleted. Writes then go to the shard again; if they were still marked dirty,
+     * the repair of a busy cache would never end.
+     */
     boolean acceptsWrites() {
         return acceptsWrites;
     }

@@ -33,14 +33,22 @@ import org.springframework.dao.QueryTimeoutException;
 import org.springframework.data.redis.RedisConnectionFailureException;
 import reactor.core.scheduler.Schedulers;
 
-/** Tracks the shards that cannot be reached, so that caches bypass them until they are back. */
+/**
+ * Lets Spring caches keep working while a Redis shard is unreachable, without serving outdated values afterwards.
+ *
+ * <ol>
+ *   <li>A call that cannot reach a shard starts an {@code Outage} for it. Later reads of that shard count as misses without waiting.
+ *   <li>Writes are <em>deferred</em>: they are not sent, and their keys are marked <em>dirty</em>, since Redis may keep older values.
+ *   <li>A background <em>repair</em> deletes the dirty keys once the shard is back, and then ends the outage.
+ * </ol>
+ *
+ * <p>If the application reads from replicas, they keep serving the keys that are not dirty, so no read fails. Therefore a miss also starts
+ * an outage and marks its key while the topology shows no primary. Otherwise the <em>fill</em> (the write that stores the loaded value)
+ * would wait for the failover.
+ *
+ * <p>A <em>scope</em> is the set of a cache's entries under one key prefix.
+ */
 final class OutageTracker implements AutoCloseable {
-    /* Only the read that detects an outage waits. Writes during the outage do not reach Redis, which may keep older values. So their keys
-     * are marked dirty, and deleted before this process reads from that shard again. A write that was in flight when an outage began also
-     * deletes its key afterwards, since a later write of that key may only have marked it.
-     *
-     * If the application reads from replicas, they keep serving all keys that are not dirty, so no read fails and reveals the outage.
-     * Therefore a miss marks its key while the topology has no primary; otherwise storing the loaded value would wait for the failover. */
 
     private static final Logger log = LoggerFactory.getLogger(OutageTracker.class);
     private static final long RETRY_MILLIS = 100;
@@ -56,11 +64,17 @@ final class OutageTracker implements AutoCloseable {
     private final AtomicInteger outageStarts = new AtomicInteger();
 
     private final LongAdder bypassedReads = new LongAdder();
+    /** The scopes whose clearing is being retried in the background. Reads bypass their keys until that has succeeded. */
     private final PendingClears pendingClears;
+
     private final AtomicBoolean unconfirmedLogged = new AtomicBoolean();
     private volatile boolean closed;
 
-    /** @param readTimeout how long a read waits for a shard before the value is loaded; null if calls fail instead */
+    /**
+     * Creates a tracker for the caches of one connection factory.
+     *
+     * @param readTimeout how long a read waits before it counts as a miss; null if outages are not tolerated, so that calls fail
+     */
     OutageTracker(LockstepConnectionFactory factory, @Nullable Duration readTimeout) {
         this.factory = factory;
         this.readTimeout = readTimeout;
@@ -83,6 +97,7 @@ final class OutageTracker implements AutoCloseable {
     }
 
     private boolean replicasMayAnswer(Outage outage, byte[] key) {
+        // allowsRead() throttles reads after repeated failures.
         if (byShard.values().stream().anyMatch(any -> any.isDirty(key)) || !outage.allowsRead()) {
             return false;
         }
@@ -91,13 +106,16 @@ final class OutageTracker implements AutoCloseable {
 
     private boolean hasReplica(byte[] key) {
         Shard shard = ownerOf(key);
-        // The topology is empty in a pod that has not had a primary yet.
+        // The topology is empty (version 0) until this process has seen a primary.
         return factory.lockstep().topology().version() == 0
                 ? factory.lockstep().stats().replicaReads() > 0
                 : shard != null && shard.replicas().stream().anyMatch(Node::reachable);
     }
 
-    /** Whether a miss of this key must be reported to {@link #onMissWithoutPrimary}. */
+    /**
+     * Whether outages are tolerated and the key's shard has no usable primary. A miss must then be reported to
+     * {@code onMissWithoutPrimary}.
+     */
     boolean lacksPrimary(byte[] key) {
         Shard shard = readTimeout == null ? null : ownerOf(key);
         if (shard == null) {
@@ -215,6 +233,8 @@ final class OutageTracker implements AutoCloseable {
             } else {
                 change.run();
             }
+            // An outage began while this write was in flight. A newer write of the key may have been deferred, so this
+            // value must not stay.
             if (outageStarts.get() != startsBefore && !tryMarkDirty(scope, key)) {
                 scope.cache().remove(key);
             }
@@ -290,6 +310,10 @@ final class OutageTracker implements AutoCloseable {
         return outage != null && outage.markDirtyUnlessEqual(scope, key, value);
     }
 
+    /**
+     * The outage that defers writes of this key; null if they should be sent. Until a call has failed, only dirty keys are deferred. Once
+     * the repair has reached the shard ({@code acceptsWrites}), none are.
+     */
     private @Nullable Outage outageDeferringWrites(byte[] key) {
         Outage outage = outageOf(key);
         return outage != null && !outage.acceptsWrites() && (outage.hasFailedCall() || outage.isDirty(key))
@@ -407,6 +431,7 @@ final class OutageTracker implements AutoCloseable {
     /** Whether no server answered, as opposed to an error reply. */
     static boolean isOutage(Throwable failure) {
         for (Throwable cause : Causes.of(failure)) {
+            // The client rejected the call as invalid. Tested first, since this is a subclass of NotSentException.
             if (cause instanceof RefusedException) {
                 return false;
             }

@@ -33,7 +33,7 @@ final class PendingClears implements AutoCloseable {
     /** For each cache, the number of requests for each scope: a request that comes during a removal needs another removal. */
     private final Map<LockstepCache, Map<CacheScope, Long>> requestCounts = new HashMap<>();
 
-    /** How many pending scopes have each prefix, by its length. Each read consults this, without a lock. */
+    /** Prefix length to prefix to the number of pending scopes. Every cache read looks its key up here, without a lock. */
     private final Map<Integer, Map<String, Integer>> prefixesByLength = new ConcurrentHashMap<>();
 
     private final Set<LockstepCache> warned = ConcurrentHashMap.newKeySet();
@@ -127,11 +127,15 @@ final class PendingClears implements AutoCloseable {
         closed = true;
     }
 
-    /** Each step is a task of its own, since other tasks may queue on the same thread. */
+    /**
+     * The removal of one scope's entries. Each step is scheduled separately, so that it does not hold up other tasks on the same thread.
+     */
     private final class PendingClear {
 
         private final CacheScope scope;
+        /** Runs one step of the removal, such as one SCAN page, and returns true after the last. */
         private final BooleanSupplier removal;
+
         private final long servedRequests;
 
         PendingClear(CacheScope scope, long servedRequests) {
@@ -149,6 +153,7 @@ final class PendingClears implements AutoCloseable {
         private void step() {
             try {
                 if (removal.getAsBoolean()) {
+                    // Also drop the entries from the in-process cache.
                     scope.cache().evictAllNear(scope);
                     onRemovalEnded(scope, servedRequests);
                 } else {

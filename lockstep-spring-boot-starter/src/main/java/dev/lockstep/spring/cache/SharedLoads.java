@@ -118,7 +118,7 @@ final class SharedLoads {
         supersede(inFlightByKey.remove(ByteBuffer.wrap(key)));
     }
 
-    /** As {@link #supersede(byte[])}, for all keys of a scope. */
+    /** As {@code supersede(byte[])}, for all keys under the scope's key prefix. */
     void supersedeAll(CacheScope scope) {
         String prefix = scope.prefix();
         for (LoadTicket ticket : inFlightByKey.values()) {

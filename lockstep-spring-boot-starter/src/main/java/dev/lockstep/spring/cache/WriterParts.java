@@ -26,18 +26,18 @@ record WriterParts(
         CacheStatisticsCollector statistics,
         RedisCacheWriter writer,
         ClearStrategy clearStrategy) {
-    /* Since Spring Data 4 the writer does not wait by default, so a failed write goes unnoticed. It has no getters, and the
-     * release of Spring Data that this module is compiled against cannot create a waiting one. */
+    /* Since Spring Data 4, the writer is asynchronous by default, so a failed write goes unnoticed. A synchronous copy is built by
+     * reflection, because the writer has no getters, and this module is compiled against an older Spring Data. */
 
     private static final String ASYNC_WRITES_FIELD = "asynchronousWrites";
 
     /** How a writer empties a cache. */
     enum ClearStrategy {
-        /** By KEYS, which holds up the server: a {@link ScanRemoval} takes its place. */
+        /** By KEYS, which blocks the server. Lockstep uses SCAN and UNLINK instead. */
         KEYS,
-        /** By Spring's SCAN, or under a lock. A {@link ScanRemoval} removes the same entries, and takes over after an outage. */
+        /** By Spring's SCAN, or under a lock. Lockstep uses its own equivalent SCAN only for a clear that an outage has delayed. */
         SCAN_OR_LOCKING,
-        /** By the application's own code, which may spare entries. Nothing takes its place. */
+        /** By the application's own code, which may keep some entries, and is therefore always used. */
         CUSTOM
     }
 
@@ -81,6 +81,7 @@ record WriterParts(
 
     private static WriterParts ofCustom(RedisCacheWriter writer) {
         String subject = "its writer " + writer.getClass().getName();
+        // Search the writer's fields for connection factories, following nested writers and templates.
         List<RedisConnectionFactory> factories =
                 Delegates.find(writer, RedisConnectionFactory.class, RedisCacheWriter.class, RedisAccessor.class);
         if (factories.size() != 1) {
@@ -88,7 +89,8 @@ record WriterParts(
                     subject + " has " + factories.size() + " connection factories in its fields. Expected one");
         }
         for (Object template : Delegates.find(writer, RedisTemplate.class, RedisCacheWriter.class)) {
-            // It would bind the connection of a WriterProbe to the caller's transaction.
+            // Lockstep inspects a custom writer by running it on a stub connection. Such a template would bind the
+            // stub to the caller's transaction.
             if (Boolean.TRUE.equals(new DirectFieldAccessor(template).getPropertyValue("enableTransactionSupport"))) {
                 throw new IllegalStateException(
                         subject + " uses a RedisTemplate with transaction support. Expected one without");

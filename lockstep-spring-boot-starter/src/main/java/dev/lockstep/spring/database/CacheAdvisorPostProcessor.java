@@ -87,9 +87,10 @@ final class CacheAdvisorPostProcessor implements SmartInstantiationAwareBeanPost
         this.databaseCacheNames = databaseCacheNames;
         this.operationSources = operationSources;
         this.transactionManagers = transactionManagers;
-        this.transactionAttributes =
-                SingletonSupplier.ofNullable(transactionAttributes::getIfUnique); // it is asked with each call
-        // Tracking a call does an ordinary cache no harm, but moving its transaction would.
+        // needed for every call, so looked up only once
+        this.transactionAttributes = SingletonSupplier.ofNullable(transactionAttributes::getIfUnique);
+        // With wildcard patterns, track the calls of all caches. Tracking is harmless for a cache that is not a
+        // database cache, unlike moving its transaction.
         boolean tracksAll = databaseCacheNames.patterns().stream().anyMatch(CacheNames::hasWildcard);
         Predicate<String> mayBeCovered = pattern -> tracksAll || !pattern.isEmpty();
         cachedMethods = new OperationMatcher(operation -> targetsCache(operation, mayBeCovered));
@@ -170,7 +171,10 @@ final class CacheAdvisorPostProcessor implements SmartInstantiationAwareBeanPost
         return new MarkerAdvisor(restrict(Pointcut.TRUE, matcher), advice);
     }
 
-    /** Runs around Spring's cache interceptor. */
+    /**
+     * Wraps Spring's cache interceptor in a {@code CachedCall}, which tells the cache whether a put stores a loaded value (no
+     * {@code @CachePut}), and whether the method has its own transaction.
+     */
     private @Nullable Object trackCall(MethodInvocation invocation) throws Throwable {
         Class<?> type = typeOf(invocation);
         int propagation = effectivePropagation(invocation.getMethod(), type);
@@ -192,7 +196,10 @@ final class CacheAdvisorPostProcessor implements SmartInstantiationAwareBeanPost
         return target == null ? invocation.getMethod().getDeclaringClass() : target.getClass();
     }
 
-    /** Runs around a method whose changes may be committed although it fails. */
+    /**
+     * Performs a method's {@code @CacheEvict} and {@code @CachePut} evictions if it fails. Spring skips them then, although the method's
+     * changes may still be committed.
+     */
     private @Nullable Object evictOnFailure(
             MethodInvocation invocation, SingletonSupplier<FailureEvictor> failureEvictor) throws Throwable {
         Object result;
@@ -233,9 +240,12 @@ final class CacheAdvisorPostProcessor implements SmartInstantiationAwareBeanPost
         return attribute == null ? TransactionDefinition.PROPAGATION_SUPPORTS : attribute.getPropagationBehavior();
     }
 
-    /** Runs inside Spring's cache interceptor, around the method itself. */
+    /**
+     * Runs the method itself, inside Spring's cache interceptor. It runs again if its result is rejected, for example because a database
+     * replica answered.
+     */
     private @Nullable Object runMethod(MethodInvocation invocation) throws Throwable {
-        // An invocation can proceed only once.
+        // Each attempt uses a clone, since an invocation can proceed only once.
         return CachedCall.propagateToAsyncResult(CachedCall.runWithRetries(
                 () -> ((ProxyMethodInvocation) invocation).invocableClone().proceed()));
     }

@@ -19,7 +19,12 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  */
 final class CacheOpener {
 
-    /** An open cache. */
+    /**
+     * An open cache.
+     *
+     * @param readThrough the cache in Redis
+     * @param source the database that its values are loaded from
+     */
     record OpenCache(ReadThrough<Object, Object> readThrough, ValueSource source) {}
 
     /** How long a caller that may hold a connection waits for an attempt, counted from the attempt's start. */
@@ -27,7 +32,9 @@ final class CacheOpener {
 
     private record Attempt(CompletableFuture<OpenCache> result, long startNanos) {}
 
+    /** The configured consistency level. At "prepare", a migration step, the cache does not follow the database's change log. */
     private final Level level;
+
     private final Supplier<OpenCache> opener;
     private volatile @Nullable OpenCache opened;
     private volatile @Nullable RuntimeException lastFailure;
@@ -112,7 +119,8 @@ final class CacheOpener {
             if (lastAttempt != null && !lastAttempt.result().isCompletedExceptionally()) {
                 return lastAttempt;
             }
-            // During the start, another thread could not get the beans that this one is making.
+            // The first attempt runs inline: during startup, another thread could not get the beans that this thread
+            // is creating.
             executor = lastAttempt == null ? Runnable::run : CacheOpener::runInBackground;
             lastAttempt = next;
         }

@@ -11,9 +11,13 @@ import org.springframework.dao.DataAccessResourceFailureException;
 /**
  * The thread-local context of one call of a method with cache annotations. Spring looks up a value, calls the method, and puts the result;
  * but it does not tell the cache which operations belong together, nor whether a put stores a loaded or a changed value. This class records
- * that.
+ * that. Nested calls form a stack.
  *
- * <p>Used by the calling thread, and by the one that completes an asynchronous result.
+ * <p>Each miss adds a <em>load</em> ({@code PendingLoad}), which observes the method's JDBC connections to decide whether the result may be
+ * cached. The matching put takes the load out again. Loads that start at the application's own {@code Cache.get} belong to no call;
+ * {@code ManualLoad} keeps those per thread.
+ *
+ * <p>Used by the calling thread, and by the thread that completes an asynchronous result.
  */
 final class CachedCall {
 
@@ -134,7 +138,7 @@ final class CachedCall {
             try {
                 result = body.run();
             } catch (DataAccessResourceFailureException e) {
-                throw e; // no retry: a nested load may have searched for a connection already
+                throw e; // no retry: a nested load may already have searched the pool for a connection to the primary
             } catch (Throwable e) {
                 if (call.needsAnotherRun(true)) {
                     continue;
@@ -291,7 +295,7 @@ final class CachedCall {
         return true;
     }
 
-    /** When the last thread leaves the call, abandons the loads that stored no value. */
+    /** When the last thread leaves the call, abandons the loads that stored no value, so that other callers may load those keys. */
     private void release() {
         List<PendingLoad> unfinished = List.of();
         synchronized (this) {

@@ -22,7 +22,10 @@ final class DataSourceRoutes {
     private final DataSource source;
     private final List<DataSource> delegates;
 
-    /** Copied on write, and by identity: a DataSource's hash code may change. */
+    /**
+     * The set of DataSources that share a delegate with the cache's. Copied on write, and compared by identity, since a DataSource's hash
+     * code may change.
+     */
     private volatile IdentityHashMap<DataSource, Boolean> related = new IdentityHashMap<>();
 
     private volatile boolean hasRouter;
@@ -34,6 +37,7 @@ final class DataSourceRoutes {
         add(source);
     }
 
+    /** The DataSources that can be reached from this one, found by reading fields reflectively. */
     private static List<DataSource> delegatesOf(DataSource source) {
         return Delegates.find(source, DataSource.class, DataSource.class);
     }
@@ -76,7 +80,7 @@ final class DataSourceRoutes {
         return hasRouter;
     }
 
-    /** A router that may manage transactions itself; null if there is none. */
+    /** A router other than Spring's {@code AbstractRoutingDataSource}, which may manage transactions itself; null if there is none. */
     @Nullable
     DataSource thirdPartyRouter() {
         return thirdPartyRouter;

@@ -41,11 +41,13 @@ import org.springframework.util.ReflectionUtils;
 
 /**
  * Inserts a DataSource proxy below JdbcTemplate, JPA, MyBatis and transaction managers, so that a cache can verify which database server
- * answered a load. Without a transaction they return their connection before the cached method ends, so during a load the proxy hands out
- * {@link WatchedConnection}s, which are checked on close.
+ * answered a <em>load</em> (the run of a cached method after a miss). A replica's answer may be stale, and must not be cached.
+ *
+ * <p>Without a transaction, these frameworks return their connection before the method ends. So during a load, the proxy hands out
+ * connection wrappers that check their server on {@code close()}.
  *
  * <p>The DataSource bean stays as it is, since Spring Boot reads its fields. Binding one connection to the whole method would be simpler,
- * but a transaction within the method would then wait for a second one.
+ * but a transaction within the method would then wait for a second connection.
  */
 final class DataSourceWatcher implements BeanPostProcessor {
 
@@ -59,6 +61,7 @@ final class DataSourceWatcher implements BeanPostProcessor {
     /** A JdbcClient has a NamedParameterJdbcTemplate, which has the JdbcTemplate. */
     private static final int MAX_TEMPLATE_DEPTH = 3;
 
+    /** The databases that have caches. The {@code routes} of each keep those of the added pools that may lead to it. */
     private final List<JdbcSource> sources = new CopyOnWriteArrayList<>();
 
     /** The DataSources that have been wrapped. Guarded by this. */
@@ -89,6 +92,8 @@ final class DataSourceWatcher implements BeanPostProcessor {
         JdbcSource.ConnectionSupplier chain = direct;
         for (JdbcSource source : sources) {
             JdbcSource.ConnectionSupplier next = chain;
+            // acquire() may reject or wrap the connection. acquireUnrelated() only reports to running loads that
+            // another pool was used.
             chain = source.routes.contains(pool) ? () -> source.acquire(next) : () -> source.acquireUnrelated(next);
         }
         return chain.get();

@@ -19,14 +19,22 @@ import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
- * A Spring {@link Cache} that is kept consistent with a database by a {@link ReadThrough}.
+ * A Spring {@code Cache} that is kept consistent with a database. It adapts Spring's separate get, put and evict calls to a
+ * {@code ReadThrough}, the underlying cache in Redis.
  *
- * <p>A miss claims the key and starts a {@link PendingLoad}. The following put stores the value only if it is committed data from the
- * primary, and no writer has changed the key meanwhile. Any other put, such as a {@code @CachePut}, is an eviction that is tied to the
- * current transaction, so other callers never see uncommitted values.
+ * <p>A miss <em>claims</em> the key (reserves the exclusive right to fill it), and starts a {@code PendingLoad}, which observes the
+ * thread's JDBC connections. The following put stores the value only if it is committed data from the database's primary, and no writer has
+ * changed the key meanwhile. Any other put, such as a {@code @CachePut}, becomes an eviction in the current transaction, so other callers
+ * never see uncommitted values. The thread-local {@code CachedCall} of the annotated method links a put to its miss; it is "read-only"
+ * unless the method has {@code @CachePut}.
  *
- * <p>At the level never-older, keys are locked and evicted before the commit; at soon-equal, after it. At prepare, a migration step, the
- * <em>ordinary</em> (plain) Spring cache still serves reads, and evictions go to both.
+ * <p>There are three consistency levels:
+ *
+ * <ul>
+ *   <li>never-older: keys are locked and evicted before the commit, so no read returns a value older than the last commit;
+ *   <li>soon-equal: keys are evicted after the commit;
+ *   <li>prepare, a migration step: the <em>ordinary</em> (plain) Spring cache still serves reads, and evictions go to both caches.
+ * </ul>
  */
 final class DatabaseCache implements Cache {
 
@@ -36,7 +44,9 @@ final class DatabaseCache implements Cache {
     final CacheGroup group;
 
     private final String name;
+    /** Maps Spring's keys to those of the {@code ReadThrough}. Each key prefix, which may depend on the tenant, becomes a namespace. */
     private final Supplier<KeyResolver> keyResolver;
+    /** Opens the {@code ReadThrough} lazily. {@code getOrNull()} returns null if it is not open yet and this thread must not wait. */
     private final CacheOpener opener;
 
     DatabaseCache(CacheGroup group, CacheDefinition definition) {
@@ -68,6 +78,7 @@ final class DatabaseCache implements Cache {
         return opener.get().readThrough();
     }
 
+    /** The database that values are loaded from, with the calling thread's connections and transaction. */
     ValueSource source() {
         return opener.get().source();
     }
@@ -115,6 +126,8 @@ final class DatabaseCache implements Cache {
             }
             return found;
         }
+        // Bypass the cache if the application's custom RedisCacheWriter stores values in a way that cannot be
+        // reproduced.
         if (keyResolver.get().springFormat().isWriterOpaque()) {
             if (group.shouldLog("writer")) {
                 log.warn(
@@ -132,6 +145,8 @@ final class DatabaseCache implements Cache {
         if (!mayLoad || CachedCall.isLoading(this, key)) {
             return toValueWrapper(readThrough.peek(structuredKey));
         }
+        // A manual load spans the application's own Cache.get and Cache.put (the setting fill-on-put). Drop an earlier
+        // one for this key.
         ManualLoad.abandon(this, key);
         // REQUIRES_NEW gives a fresh snapshot and JPA context only if it suspends a transaction of this database.
         boolean requiresNew =
@@ -152,6 +167,8 @@ final class DatabaseCache implements Cache {
             FirstLevelCaches.clearMyBatis();
         }
         PendingLoad load = new PendingLoad(this, key, lookup, opened.source(), requiresNew);
+        // mayFill() means that this caller holds the claim. Release it if the transaction may see old or uncommitted
+        // data.
         if (!readsLatest || (lookup.mayFill() && !load.checkTransaction())) {
             logUncacheableLoad();
             load.abandon(); // now, so that nobody waits for it
@@ -334,6 +351,7 @@ final class DatabaseCache implements Cache {
         requestEviction(keyResolver.get().eviction(key), key);
     }
 
+    /** Adds the eviction to the current Spring transaction. Without a transaction it evicts now, or as soon as the cache is open. */
     void requestEviction(Eviction eviction, @Nullable Object key) {
         TransactionChanges changes = TransactionChanges.currentOrRegister();
         CachedCall call = CachedCall.current();
@@ -410,6 +428,7 @@ final class DatabaseCache implements Cache {
     }
 
     private void evictNow(Eviction eviction) {
+        // The call returns true if it has locked and evicted the keys in a transaction that Spring does not manage.
         if (!source().evictInExternalTransaction(this, eviction)) {
             Changes changes = new Changes();
             eviction.addTo(changes, readThrough());

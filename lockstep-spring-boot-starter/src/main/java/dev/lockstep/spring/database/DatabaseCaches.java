@@ -54,9 +54,13 @@ final class DatabaseCaches
 
     private final ConfigurableListableBeanFactory beans;
     private final Environment environment;
+    /** Opens the database behind each group, once per DataSource. */
     private final ValueSources sources;
+
     private final LockstepDatabaseProperties properties;
+    /** The application's Redis cache managers, whose caches Lockstep replaces. */
     private final ExtendedManagers managers;
+
     private final Map<String, CacheGroup> groups = new LinkedHashMap<>();
     private volatile Set<String> patternsWithoutAnnotation = Set.of();
     private volatile Set<String> patternsWithoutCacheable = Set.of();
@@ -143,6 +147,7 @@ final class DatabaseCaches
         return details;
     }
 
+    /** Derives the settings of the underlying cache from Spring's, and adds the followed tables with their staleness bound. */
     private CacheSpec<Object> spec(CacheGroup group) {
         CacheSpec<Object> spec = CacheSpecs.of(group, managers.isAutoConfigured(), environment);
         if (group.settings.follow().isEmpty() || group.opener.level() == Level.PREPARE) {
@@ -160,7 +165,9 @@ final class DatabaseCaches
         }
     }
 
+    /** Opens a group's database, and the {@code ReadThrough} (the underlying cache in Redis) that all its caches share. */
     private CacheOpener.OpenCache open(CacheGroup group) {
+        // The key mapping of the group's representative cache supplies the name and the default key prefix.
         KeyResolver resolver = group.rootResolver();
         try {
             ValueSource source = sources.getOrOpen(group);
@@ -221,14 +228,14 @@ final class DatabaseCaches
                 });
     }
 
-    /** Visits the caches whose database can be reached. Called after all of the application was made. */
+    /** Visits the caches whose database is reachable. Call it only after all singletons are created. */
     void forEach(Consumer<ReadThrough<?, ?>> visitor) {
         groups.values().stream()
                 .filter(DatabaseCaches::tryOpen)
                 .forEach(group -> visitor.accept(group.opener.get().readThrough()));
     }
 
-    /** Opens all caches, after everything else was made, migrations of the database included. */
+    /** Opens all caches. This runs after all singletons are created, so that database migrations have finished. */
     @Override
     public void afterSingletonsInstantiated() {
         if (beans.containsBean("org.springframework.cache.config.internalCacheAspect")) {
@@ -236,6 +243,7 @@ final class DatabaseCaches
                     + ", but @EnableCaching has mode = ASPECTJ. Expected AdviceMode.PROXY, its default");
         }
         openAll();
+        // If the application deletes Spring's usual cache keys by RedisTemplate, turn that into evictions.
         TemplateDeletions deletions = new TemplateDeletions(groups.values(), managers);
         if (!deletions.isEmpty()) {
             managers.setKeyCommandListener(deletions);

@@ -38,7 +38,9 @@ final class ExternalTransactions implements AutoCloseable {
     private static final @Nullable Method GET_XID_METHOD =
             findMethod("com.baomidou.dynamic.datasource.tx.TransactionContext", "getXID");
 
+    /** The caches' database. It tracks this thread's open connections, and the connection that Spring has bound to the thread. */
     private final JdbcSource source;
+    /** Repeats each added eviction once its transaction's connection is closed. */
     private final RepeatedEvictions postCommitEvictions = new RepeatedEvictions();
 
     ExternalTransactions(JdbcSource source) {
@@ -68,6 +70,8 @@ final class ExternalTransactions implements AutoCloseable {
                 locked |= lock(transaction, cache, eviction);
             }
         }
+        // plainEviction() removes the entry of Spring's plain cache of the same name. No lock protects that entry, so
+        // this part is always repeated.
         if (!locked || eviction.plainEviction() != null) {
             Eviction unprotected = locked ? new Eviction(List.of(), null, eviction.plainEviction()) : eviction;
             transactions.forEach(transaction -> postCommitEvictions.add(transaction, cache, unprotected));
@@ -82,7 +86,8 @@ final class ExternalTransactions implements AutoCloseable {
             return source.lockAndEvict(transaction, changes);
         } catch (SQLException e) {
             postCommitEvictions.add(transaction, cache, eviction); // the application may commit all the same
-            // The user of another schema may have no right on the table of locks.
+            // Do not fail if the transaction is already aborted, or if the user of another schema may not access
+            // Lockstep's lock table.
             if (SQLSTATE_ABORTED.equals(e.getSQLState())
                     || (e.getCause() instanceof SQLException cause
                             && cause.getErrorCode() == TABLE_ACCESS_DENIED

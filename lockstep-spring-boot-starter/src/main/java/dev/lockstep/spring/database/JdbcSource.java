@@ -25,23 +25,32 @@ import org.springframework.jdbc.datasource.init.ResourceDatabasePopulator;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * The JDBC database behind some caches, accessed through the connections of Spring's transactions.
+ * The JDBC database behind some caches. It keeps stale or uncommitted rows out of those caches, using the application's own connections.
  *
- * <p>For loads, it steers connections to the primary and decides whether the result may be cached. A <em>watched</em> connection is a proxy
- * that reports its statements to the thread's loads; an <em>enlisted</em> one was already in a transaction when the pool returned it. For
- * writes, it locks and evicts the changed keys before the commit.
+ * <p>For a <em>load</em> (the run of a cached method after a miss), it steers connections to the primary and decides whether the result may
+ * be cached. A {@code PrimaryCheck} does the querying: its {@code mayKeep} returns whether the primary answered with committed data. For a
+ * write, this class locks and evicts the changed keys before the commit.
+ *
+ * <p>A connection is <em>bound</em> if Spring has bound it to the thread; <em>watched</em> if a proxy reports its statements to the
+ * thread's loads; and <em>enlisted</em> if it was already in a transaction when the pool returned it. An <em>external</em> transaction is
+ * one that Spring does not manage, and an <em>idle</em> transaction has run no statement yet.
  */
 final class JdbcSource implements ValueSource {
 
     /** URLs with which the MySQL or MariaDB driver sends read-only work to a replica. */
     private static final Pattern ROUTING_DRIVER_URL = Pattern.compile("^jdbc:[^/]*:(replication|load-?balance)");
 
+    /** The DataSources that may lead to this database, including routers (routing DataSources). */
     final DataSourceRoutes routes;
+    /** The connections that each thread has taken and not yet closed. */
     final OpenConnections openConnections = new OpenConnections();
+
     final boolean defaultAutocommit;
 
     private final DataSource dataSource;
+    /** Creates this database's caches and connection checks. */
     private final CachedDatabase cachedDatabase;
+
     private final int defaultIsolation;
     /** Whether the JDBC driver itself may route reads to replicas. */
     private final boolean driverRoutes;
@@ -70,7 +79,7 @@ final class JdbcSource implements ValueSource {
         }
     }
 
-    /** The DataSource whose connections transactions have. */
+    /** Returns the DataSource under which Spring binds transactional connections. */
     static DataSource unwrapTransactionAware(DataSource dataSource) {
         DataSource target =
                 dataSource instanceof TransactionAwareDataSourceProxy proxy ? proxy.getTargetDataSource() : dataSource;
@@ -122,6 +131,7 @@ final class JdbcSource implements ValueSource {
         boolean mayHaveSnapshot = level > Connection.TRANSACTION_READ_COMMITTED
                 && inTransaction
                 && (hasBoundConnection() || FirstLevelCaches.holdsJpaConnection());
+        // A non-empty JPA persistence context could return old entities without a query.
         return level != Connection.TRANSACTION_READ_UNCOMMITTED
                 && !mayHaveSnapshot
                 && FirstLevelCaches.isJpaContextEmpty();
@@ -200,7 +210,10 @@ final class JdbcSource implements ValueSource {
         return String.valueOf(connection.getMetaData().getURL()).split("\\?", 2)[0];
     }
 
-    /** Takes a connection from an unrelated DataSource. One from a second pool for the same URL counts as unwatched. */
+    /**
+     * Takes a connection from an unrelated DataSource, and reports it to the thread's loads: as unwatched if it has this database's URL,
+     * and otherwise as the use of another database.
+     */
     Connection acquireUnrelated(ConnectionSupplier pool) throws Throwable {
         Connection connection = pool.get();
         forEachLoad(load -> {
@@ -239,7 +252,7 @@ final class JdbcSource implements ValueSource {
         });
     }
 
-    /** Takes a connection from a pool, and may throw what that does. */
+    /** Takes a connection from a pool, and passes on any exception of the pool. */
     interface ConnectionSupplier {
         Connection get() throws Throwable;
     }
@@ -272,6 +285,8 @@ final class JdbcSource implements ValueSource {
                 boolean watched = CachedCall.isLoading() || check.isBehindProxy();
                 openConnections.add(connection, watched, enlisted);
                 if (enlisted) {
+                    // If the transaction's commit must wait for in-process caches to drop evicted keys, this
+                    // connection must wait too.
                     DelayedCommit.propagate(openConnections.enlisted());
                 } else if (hasBoundConnection()) {
                     forEachLoad(load -> load.addConnectionToCheck(connection));
@@ -282,8 +297,8 @@ final class JdbcSource implements ValueSource {
     }
 
     /**
-     * Checks a watched connection on its way back to the pool, and aborts it if it leads to the wrong server. This detects a proxy that
-     * sends reads to replicas before the end of a load that used this connection on another thread.
+     * Checks a watched connection on its way back to the pool, and aborts it if it leads to the wrong server. A load may have used the
+     * connection on another thread; this check then detects a read/write-splitting proxy before that load ends.
      */
     void onConnectionReturned(Connection connection) {
         if (!TransactionSynchronizationManager.isActualTransactionActive()
@@ -351,13 +366,17 @@ final class JdbcSource implements ValueSource {
         }
     }
 
-    /** Returns false if this connection has no transaction that could hold the locks of the changes. */
+    /**
+     * Takes the database locks that stop readers from caching the changed keys, and evicts those keys. Returns false if this connection has
+     * no transaction that could hold the locks.
+     */
     boolean lockAndEvict(Connection connection, Changes changes) throws SQLException {
         if (connection.getAutoCommit() || connection.isReadOnly() || isRoutedElsewhere(connection)) {
             return false;
         }
-        // In a dynamic-datasource transaction, the wait for in-process caches to drop the keys is deferred to the
-        // commit.
+        // A commit must wait until in-process caches have dropped the keys, and beforeCommit() waits right away. In a
+        // transaction of the dynamic-datasource library, install() intercepts the commit instead, so that several
+        // evictions share one wait.
         DelayedCommit commit = DelayedCommit.install(connection);
         if (commit == null) {
             changes.beforeCommit(connection);

@@ -50,14 +50,21 @@ final class KeyResolver {
 
     private static final Pattern TRAILING_ZERO = Pattern.compile("\\.\\d*0(?!\\d)");
 
-    /** What the first resolver of a group computes at the start. The group's ReadThrough is opened with it. */
+    /**
+     * The value serializer, key prefix and namespace names that the group's first resolver computed at startup. The group's
+     * {@code ReadThrough} is opened with them.
+     */
     private record StartupState(
             SerializationPair<Object> format, String prefix, String sharedNamespace, String separateNamespace) {}
 
     private final CacheGroup group;
+    /** Builds keys and serializes values exactly as Spring's ordinary cache would. */
     private final SpringCacheFormat springFormat;
+
     private final @Nullable Cache ordinaryCache;
+    /** Spring's ordinary cache, which can compute a Redis key now and evict it later. */
     private final DeferredEvictions plainEvictions;
+    /** The literal part of the configured pattern, such as {@code role} for {@code role:*}. */
     private final String patternStem;
 
     /** Tells apart equal keys that Spring would store on different servers. */
@@ -158,7 +165,7 @@ final class KeyResolver {
         return defaultNamespace;
     }
 
-    /** What Spring's keys begin with; null if that is nothing, needs a tenant, or if this cache has the same keys. */
+    /** The prefix of Spring's plain keys; null if it is empty, cannot be computed without a tenant, or is also this cache's prefix. */
     @Nullable
     String distinctSpringPrefix() {
         String prefix = orElse(springFormat::prefix, "");
@@ -185,6 +192,7 @@ final class KeyResolver {
         }
     }
 
+    /** Converts an application's key to its text and namespace, using the calling thread's prefix. */
     ResolvedKey resolve(Object key) {
         String prefix = springFormat.prefix();
         String text = textOf(prefix, key, layout);
@@ -194,6 +202,7 @@ final class KeyResolver {
             // With the default namespace as parent, a clear from the change log invalidates this value too.
             parents.add(followsLog ? defaultNamespace : allPrefixesNamespace);
         }
+        // The change log has only raw column values, so it cannot invalidate a key whose text a converter has changed.
         boolean converted =
                 followsColumn && !text.equals(key instanceof Enum<?> constant ? constant.name() : key.toString());
         if (followsColumn && (converted || !name.equals(defaultNamespace)) && group.shouldLog("unfollowed keys")) {
@@ -215,7 +224,12 @@ final class KeyResolver {
         }
     }
 
-    /** @param key null for all entries under the caller's prefix */
+    /**
+     * Computes an eviction now, while the caller's tenant is known. It lists the namespaces, the key in each layout, and any plain
+     * eviction.
+     *
+     * @param key null for all entries under the caller's prefix
+     */
     Eviction eviction(@Nullable Object key) {
         String prefix = springFormat.prefix();
         List<Namespace> namespaces = new ArrayList<>();
@@ -251,7 +265,10 @@ final class KeyResolver {
         return isMigrating ? eviction : new BoundedEviction(eviction);
     }
 
-    /** Does not keep a writer waiting for a failover. The ordinary cache repeats the eviction when Redis is back. */
+    /**
+     * A plain eviction with a short timeout, so that a writer does not wait for a failover. The ordinary cache repeats the eviction when
+     * Redis is back.
+     */
     private record BoundedEviction(Runnable eviction) implements Runnable {
         @Override
         public void run() {
@@ -297,13 +314,20 @@ final class KeyResolver {
         return prefix.substring(0, end);
     }
 
-    /** The part of a prefix that its namespace's name lacks. */
+    /**
+     * The part of a prefix that its namespace's name omits, such as {@code ::} for {@code prices::}. If the name uses nothing of the
+     * prefix, this is the whole prefix, marked with {@code ^}.
+     */
     private static String separatorOf(String prefix) {
         String stem = stripTrailingColons(prefix);
         return stem.isBlank() ? "^" + prefix : prefix.substring(stem.length());
     }
 
-    /** Tells apart what Spring stores under different keys, and a database cache under one. */
+    /**
+     * Computes the variant, which is usually empty. Readers get only values stored with their own variant. It encodes three differences
+     * that Spring's key has and this cache's key lacks: a custom serializer's output, the prefix's separator, and trailing zeros of
+     * decimals.
+     */
     private String variantOf(String prefix, Object key, String text) {
         String variant = serializerSuffix(prefix + text);
         if (!variant.isEmpty() && layout == KeyLayout.SHARED && group.shouldLog("key serializer")) {
@@ -316,7 +340,7 @@ final class KeyResolver {
         if (!prefix.equals(startup.prefix()) && !separatorOf(prefix).equals(separatorOf(startup.prefix()))) {
             variant += " " + prefix;
         }
-        // ReadThrough takes the decimals 1.5 and 1.50 for one key.
+        // ReadThrough treats the decimals 1.5 and 1.50 as the same key.
         return !StructuredKey.isPlain(key)
                         && text.contains(".")
                         && TRAILING_ZERO.matcher(text).find()

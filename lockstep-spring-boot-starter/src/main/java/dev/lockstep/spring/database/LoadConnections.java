@@ -17,7 +17,9 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  */
 final class LoadConnections {
 
+    /** Queries which server each connection leads to, and accumulates the outcome for this load. */
     final PrimaryCheck check;
+
     private final DatabaseCache cache;
     private final boolean requiresNew;
 
@@ -43,20 +45,24 @@ final class LoadConnections {
         requiresPrimary = cache.isNeverOlder();
         routed = source.hasOtherServers();
         inCallersTransaction = !requiresNew && TransactionSynchronizationManager.isActualTransactionActive();
+        // The argument says whether connections to replicas are acceptable.
         check = source.caches().checkConnections(routed || !requiresPrimary);
         if (requiresPrimary) {
             check.awaitPrimary();
         }
     }
 
-    /** Call this before each statement. */
+    /**
+     * Call before each statement. Behind a read/write-splitting proxy, this turns autocommit off, so that the statement goes to the
+     * primary.
+     */
     void prepare(Connection connection) {
         if (check.prepare(connection)) {
             pinnedConnections.add(connection);
         }
     }
 
-    /** Gives a connection its autocommit back, if the check has turned that off. */
+    /** Commits the transaction that {@code prepare} began on this connection, if any, by restoring autocommit. */
     void release(Connection connection) {
         if (pinnedConnections.remove(connection)) {
             try {
@@ -85,9 +91,9 @@ final class LoadConnections {
     }
 
     /**
-     * Whether the method must run again. Call it after the method has ended and its connections were checked.
+     * Whether the cached method must run again. Call it after the method has ended and its connections were checked.
      *
-     * @param failed whether it threw, which a replica that lacks a row may cause too
+     * @param failed whether the method threw; the cause may be a row that a replica lacks
      * @throws DataAccessResourceFailureException if the result may be stale, and the primary is unreachable
      */
     boolean needsRetry(boolean failed) {

@@ -68,7 +68,7 @@ public class LockstepDatabaseAutoConfiguration {
         }
     }
 
-    /** Lets the caches see which server answers each load. */
+    /** Proxies DataSources, so that the caches can verify which database server answered a cached method. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = {READ_THROUGH_CLASS, "org.springframework.jdbc.core.JdbcTemplate"})
     static class Watching {
@@ -93,11 +93,13 @@ public class LockstepDatabaseAutoConfiguration {
             return new DatabaseCaches(beans, environment, properties, managers);
         }
 
+        /** Applies a transaction's cache evictions just before its commit. */
         @Bean
         static CommitHook lockstepCommitHook() {
             return new CommitHook();
         }
 
+        /** Reorders advisors, so that {@code @CacheEvict} and {@code @CachePut} run inside the method's transaction. */
         @Bean
         static CacheAdvisorPostProcessor lockstepAnnotatedCalls(
                 BeanFactory beans,

@@ -36,11 +36,14 @@ public record LockstepDatabaseProperties(
      * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
      */
     public enum Level {
-        /** What is read after a commit is never older than it. */
+        /** After a commit, no read returns a value from before that commit. */
         NEVER_OLDER,
         /** Old values are gone soon after a commit. */
         SOON_EQUAL,
-        /** As without Lockstep, but changes are also reported to other processes whose caches are never-older. */
+        /**
+         * A migration step. Reads work as without Lockstep, but changes also invalidate the entries of processes that already use
+         * {@code NEVER_OLDER}.
+         */
         PREPARE
     }
 
@@ -115,7 +118,7 @@ public record LockstepDatabaseProperties(
             this(database, dataSource, rollout, replicas, List.of());
         }
 
-        /** Without answers of replicas. */
+        /** Uses {@code replicas = false}, and follows no table. */
         public Named(@Nullable Level database, @Nullable String dataSource, boolean rollout) {
             this(database, dataSource, rollout, false);
         }
@@ -152,7 +155,7 @@ public record LockstepDatabaseProperties(
             this(bound, url, username, password, DataSize.ofGigabytes(1));
         }
 
-        /** The URL may hold a password too. */
+        /** Omits the password, and the URL, which may also contain a password. */
         @Override
         public String toString() {
             return "Follow[bound=" + bound + ", username=" + username + "]";

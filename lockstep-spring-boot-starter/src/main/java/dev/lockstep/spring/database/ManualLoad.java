@@ -16,9 +16,12 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import reactor.core.scheduler.Schedulers;
 
 /**
- * A load between the application's own {@code Cache.get} miss and its {@code Cache.put}, without annotations. It may hold the key's claim,
- * the exclusive right to fill it. The put may never come, so the load expires once its thread has stopped querying. Confined to that
- * thread, except for the expiry.
+ * Tracks cache-aside code without annotations: the application misses in {@code Cache.get}, queries the database, and calls
+ * {@code Cache.put}. A cache that is kept consistent with a database normally treats an explicit put as an eviction. With the setting
+ * {@code fill-on-put}, a put that completes such a load stores its value.
+ *
+ * <p>The load may hold the key's <em>claim</em>, the exclusive right to fill it; abandoning the load releases the claim. The put may never
+ * come, so the load expires once its thread has stopped querying. Confined to that thread, except for the expiry.
  */
 final class ManualLoad {
 
@@ -35,7 +38,9 @@ final class ManualLoad {
 
     private static final ThreadLocal<@Nullable List<ManualLoad>> PENDING = new ThreadLocal<>();
 
+    /** Observes the thread's JDBC connections, and decides whether the loaded value may be cached. */
     private final PendingLoad load;
+
     private volatile boolean ended;
 
     private ManualLoad(PendingLoad load) {
@@ -139,7 +144,7 @@ final class ManualLoad {
         PENDING.set(rest.isEmpty() ? null : rest);
     }
 
-    /** Copied on write. */
+    /** This thread's loads. The list is copied on write, so callers may remove loads while iterating. */
     private static List<ManualLoad> pending() {
         return Objects.requireNonNullElse(PENDING.get(), List.of());
     }
@@ -161,7 +166,7 @@ final class ManualLoad {
                 }
                 return false;
             }
-            // In a transaction, the update may follow the put, as it does with JPA.
+            // A put in a transaction is never stored: the database update may still follow, as it does with JPA.
             boolean inTransaction = TransactionSynchronizationManager.isActualTransactionActive();
             // Non-null only during a migration, while Spring's ordinary cache still serves reads.
             Cache ordinary = resolver.ordinaryCache();
@@ -202,6 +207,7 @@ final class ManualLoad {
         private boolean isAbsentOrEqual(ResolvedKey key, @Nullable Object value) {
             try (Lookup<Object> lookup =
                     resolver.view(cache.readThrough(), key.namespace()).lookUp(key.structured())) {
+                // On a miss, mayFill() means that this lookup got the claim, so no other load is running.
                 return lookup.isFound()
                         ? resolver.springFormat().hasSameEncoding(lookup.value(), value)
                         : lookup.mayFill();

@@ -34,7 +34,10 @@ final class PendingLoad {
     final DatabaseCache cache;
     final ResolvedKey key;
     private final Lookup<Object> lookup;
-    /** The cache's database, which runs the checks on this thread's connections. */
+    /**
+     * The cache's database. Its {@code mayCacheFrom...} methods check a connection; their last argument says whether the connection
+     * predates the cache lookup, and so may have an old snapshot.
+     */
     final ValueSource source;
     /** Accumulates which servers have answered, in its {@code check}, and decides on retries. */
     final LoadConnections connections;
@@ -91,7 +94,7 @@ final class PendingLoad {
         if (usesCallersConnection && source.markIfIdle(connections.check, cache.group.settings.strict())) {
             return true;
         }
-        // True: the connection predates the lookup. An external transaction is one that Spring does not manage.
+        // An external transaction is one that Spring does not manage.
         return (!usesCallersConnection || source.mayCacheFromBound(connections.check, true))
                 && !source.isInStaleExternalTransaction();
     }
@@ -109,6 +112,8 @@ final class PendingLoad {
             if (isEnlisted && enlistedConnections.add(connection) && hasClaim()) {
                 connections.check.markIfIdle(connection);
             }
+            // Behind a read/write-splitting proxy, this begins a transaction that keeps the statement on the primary.
+            // release() and releaseAll() end it.
             connections.prepare(connection);
             mayBeStale |= cache.group.settings.strict() && !source.isDefaultSchema(connection);
 
@@ -174,7 +179,7 @@ final class PendingLoad {
         return lookup.mayFill();
     }
 
-    /** As {@link #abandon}, from another thread than the load's. */
+    /** Releases the claim without touching the connections, so any thread may call it. */
     void releaseClaim() {
         lookup.close();
     }
@@ -204,12 +209,12 @@ final class PendingLoad {
                 || !source.mayCacheFromBound(connections.check, hadBoundConnection && !isOwnTransaction);
     }
 
-    /** A transaction was rolled back meanwhile, and what it had written may be in the value. */
+    /** Prevents caching after a rollback during the load, since the value may contain the rolled-back writes. */
     void onRollback() {
         mayBeStale = true;
     }
 
-    /** Checks the connections of a finished run, and returns whether the method must run again. */
+    /** Checks the connections of a finished run, and returns whether the method must run again, for example because a replica answered. */
     boolean needsAnotherRun(boolean failed) {
         if (cacheable != null) {
             return false;
@@ -295,7 +300,7 @@ final class PendingLoad {
         return !strict && source.caches().mayKeepWhatWasReadByAnyConnection();
     }
 
-    /** The method has finished on another thread, whose transactions were not watched. */
+    /** Caches the value if allowed, after the method has finished on another thread, whose queries could not be observed. */
     void completeAsync(@Nullable Object value) {
         boolean callersTransactionFailedCheck = hadBoundConnection && !requiresNew && Boolean.FALSE.equals(cacheable);
         finish(

@@ -35,7 +35,7 @@ final class SpringCacheFormat extends RedisCache implements ValueCodec<Object>, 
         probe = definition.probe();
     }
 
-    /** The text by which all processes know a key. */
+    /** The key as Spring converts it to a string, without the prefix. */
     String textOf(Object key) {
         return convertKey(key);
     }
@@ -45,7 +45,7 @@ final class SpringCacheFormat extends RedisCache implements ValueCodec<Object>, 
         return createCacheKey("");
     }
 
-    /** Includes what the application's own writer adds, such as a tenant. */
+    /** The final Redis key, including anything that the application's custom writer adds, such as a tenant. */
     byte[] redisKeyOf(String prefixedKey) {
         byte[] key = serializeCacheKey(prefixedKey);
         return probe == null ? key : Objects.requireNonNullElse(probe.redisKey(key), key);
@@ -72,7 +72,7 @@ final class SpringCacheFormat extends RedisCache implements ValueCodec<Object>, 
         return probe != null && !Arrays.equals(redisKeyOf(prefix), serializeCacheKey(prefix));
     }
 
-    /** An application's own writer may take a star in an evicted key for a wildcard. */
+    /** Whether the key has an asterisk, which a custom writer may treat as a wildcard when it evicts. */
     boolean mayBePattern(Object key) {
         return probe != null && textOf(key).contains("*");
     }
@@ -102,6 +102,9 @@ final class SpringCacheFormat extends RedisCache implements ValueCodec<Object>, 
         return fixed ? expiryOf(getName(), null, false) : MAX_EXPIRY;
     }
 
+    /**
+     * Computes the Redis key now, while the thread's tenant is known, and returns an action that evicts it. A null key clears the cache.
+     */
     @Override
     public Runnable prepareEviction(@Nullable Object key) {
         return new PlainEviction(
@@ -121,7 +124,7 @@ final class SpringCacheFormat extends RedisCache implements ValueCodec<Object>, 
         }
     }
 
-    /** Spring gives each caller its own object, which the caller may change. */
+    /** Only immutable values may be shared between callers. With Spring's cache, each caller gets its own object and may modify it. */
     @Override
     public boolean isShareable(Object value) {
         return ImmutableTypes.isImmutable(value.getClass());

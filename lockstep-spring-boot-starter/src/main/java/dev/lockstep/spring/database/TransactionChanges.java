@@ -22,6 +22,7 @@ final class TransactionChanges implements TransactionSynchronization {
 
     private static final Logger log = LoggerFactory.getLogger(TransactionChanges.class);
 
+    /** The keys to evict, by the database that their caches load from. */
     private final Map<ValueSource, Changes> changesBySource = new LinkedHashMap<>();
     /** Evictions from Spring's ordinary caches of the same names, which other code may still read. */
     private final Map<DatabaseCache, Set<Runnable>> plainEvictions = new LinkedHashMap<>();
@@ -75,6 +76,7 @@ final class TransactionChanges implements TransactionSynchronization {
         return changes != null && changes.has(cache.readThrough().in(key.namespace()), key.structured());
     }
 
+    /** Locks and evicts the keys of never-older caches, for each database that takes part in this transaction. */
     void beforeCommit() throws SQLException {
         if (commitFailure != null) {
             throw new SQLException(commitFailure.getMessage(), commitFailure);

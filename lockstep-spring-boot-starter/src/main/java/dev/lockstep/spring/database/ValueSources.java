@@ -18,15 +18,19 @@ import org.springframework.transaction.jta.JtaTransactionManager;
 import org.springframework.util.ClassUtils;
 
 /**
- * Opens the databases behind an application's caches, once per DataSource. A {@link CacheGroup} is the set of caches that one configured
- * name or pattern covers.
+ * Opens the databases behind an application's caches, once per DataSource. Each gets a {@code CachedDatabase}, which creates its caches in
+ * Redis, inside a {@code ValueSource}, which ties them to Spring's connections and transactions. A {@code CacheGroup} is the set of caches
+ * that one configured name or pattern covers.
  */
 final class ValueSources implements AutoCloseable {
 
+    /** The name of the bean that owns and closes the caches. */
     static final String BEAN = "lockstepDatabaseCaches";
 
     private final ConfigurableListableBeanFactory beans;
+    /** The settings for reading ("following") the database's change log. */
     private final Follow followSettings;
+
     private final ExtendedManagers managers;
     /** Keyed by DataSource. The source of an application without a DataSource has {@code this} as its key. */
     private final Map<Object, ValueSource> openSources = new HashMap<>();
@@ -87,6 +91,7 @@ final class ValueSources implements AutoCloseable {
                         .followAs(followSettings.url(), followSettings.username(), followSettings.password())
                         .maxSlotWalBytes(followSettings.maxSlotWalSize().toBytes()));
         if (level != Level.SOON_EQUAL) {
+            // Fails if Redis reports no replication IDs, as with some proxies and managed services.
             cachedDatabase.checkRedis();
         }
         ValueSource valueSource = openSources.get(dataSource);
@@ -96,6 +101,7 @@ final class ValueSources implements AutoCloseable {
             beans.registerDependentBean(name, BEAN); // so that the caches close before the pool
         }
         if (valueSource.supportsServerCheck() && valueSource instanceof JdbcSource jdbc) {
+            // Proxy this database's connections from now on, to verify which server answers each load.
             beans.getBeanProvider(DataSourceWatcher.class).ifAvailable(watch -> watch.add(jdbc));
         }
         return valueSource;
@@ -120,6 +126,7 @@ final class ValueSources implements AutoCloseable {
                 : "There is no DataSource " + configuredName + " for the cache " + group.pattern + ". " + advice;
     }
 
+    /** Returns the caches' Redis client, and makes Spring close the caches before any client. */
     private Lockstep lockstep() {
         Lockstep lockstep = managers.isAutoConfigured() ? beans.getBean(Lockstep.class) : managers.defaultClient();
         Stream.of(Lockstep.class, RedisConnectionFactory.class)

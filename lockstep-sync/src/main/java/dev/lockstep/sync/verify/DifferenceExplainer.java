@@ -15,7 +15,11 @@ import java.util.Objects;
 import java.util.StringJoiner;
 
 /**
- * Describes for the user how a key differs between source and target, without showing its value. It reads the value again on both sides.
+ * Describes for the user how a key differs between source and target, such as "2 fields are missing in the target". It reads the value
+ * again on both sides, but never shows its content.
+ *
+ * <p>A {@code Part} is one separately compared aspect of a value, such as its elements, its field TTLs or a stream's groups. An
+ * {@code ElementSample} holds the hashes of individual elements, up to a limit.
  */
 final class DifferenceExplainer {
     /* Elements are compared by the hashes of their names (field, member or index) and bodies (value or score). A value whose hashes do not
@@ -25,6 +29,7 @@ final class DifferenceExplainer {
     private static final Map<String, String> ELEMENT_NOUN_BY_TYPE =
             Map.of("set", "member", "hash", "field", "zset", "member", "stream", "entry");
 
+    /** Reads a key on both sides, and passes each side's element hashes to a new collector, which {@code elements()} returns. */
     private final PairedReader sides;
 
     DifferenceExplainer(PairedReader sides) {
@@ -75,6 +80,7 @@ final class DifferenceExplainer {
         });
         Both<ElementSample> samples =
                 new Both<>(read.source().elements(), read.target().elements());
+        // The number of elements, or of bytes for a string.
         Both<Long> lengths =
                 new Both<>(read.source().elementsRead(), read.target().elementsRead());
         List<Finding> findings = new ArrayList<>();
@@ -162,7 +168,10 @@ final class DifferenceExplainer {
         return differing.length() == 0 ? "it differed, and does so no more" : "another " + differing;
     }
 
-    /** The hash of an element's name, as {@link ElementHasher} computes it. */
+    /**
+     * Computes the 128-bit hash under which a sample stores the metadata field of this name. The hasher delivers it to the callback when
+     * {@code end} is called.
+     */
     private static ElementSample.Name nameOf(String text, HashKey hashKey) {
         ElementSample.Name[] name = new ElementSample.Name[1];
         new ElementHasher(hashKey, (part, high, low, bodyHigh, bodyLow) -> name[0] = new ElementSample.Name(high, low))

@@ -10,8 +10,10 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of reading one key at the source or the target, for a comparison. It yields the commands round by round: type and expiry, then
- * size, then the value. Not thread-safe.
+ * A state machine that reads one key at the source or the target, for a comparison. Not thread-safe.
+ *
+ * <p>It does no I/O, so that the commands of many keys can share a pipeline. The caller sends what {@code nextCommands} returns until that
+ * is empty, and the commands' reply handlers update this object. The value is not kept: its elements are hashed as they arrive.
  *
  * @param <E> receives the hashed elements of the value
  */
@@ -27,7 +29,9 @@ final class KeyReadState<E extends ElementSink> {
     private static final int ELEMENTS_PER_PARTITION = 200_000;
 
     private final byte[] key;
+    /** The random key of the hash function; not a Redis key. */
     private final HashKey hashKey;
+
     private final Function<HashKey, E> sinkFactory;
     private final boolean withValue;
 
@@ -40,8 +44,11 @@ final class KeyReadState<E extends ElementSink> {
     private long readAtMillis;
 
     private boolean sizeRequested;
+    /** The number of elements, from LLEN or its equivalent. */
     private long length;
+    /** The reply to MEMORY USAGE; 0 if the server refuses it. */
     private long bytes;
+
     private @Nullable ContentReader content;
     private E elements;
     private int partition;
@@ -68,7 +75,7 @@ final class KeyReadState<E extends ElementSink> {
         return new KeyReadState<>(key, hashKey, unused -> ElementSink.NONE, false);
     }
 
-    /** A new reading of the same key. */
+    /** Returns a new instance that reads the same key from the beginning. */
     KeyReadState<E> fresh() {
         return new KeyReadState<>(key, hashKey, sinkFactory, withValue);
     }
@@ -77,7 +84,12 @@ final class KeyReadState<E extends ElementSink> {
         return key;
     }
 
-    /** The next commands, once the previous ones are answered; empty when everything was read. */
+    /**
+     * Returns the next commands; empty when everything was read. Call it only after the previous commands were answered.
+     *
+     * @param traits the commands that the server supports
+     * @param budget how much of the value may be requested in one round trip
+     */
     List<ReadCommand> nextCommands(ServerTraits traits, ReadBudget budget) {
         // Step 1: type and expiry.
         if (type == null) {
@@ -147,6 +159,8 @@ final class KeyReadState<E extends ElementSink> {
     private ContentReader newContentReader(String typeName, ServerTraits traits, ElementSink sink) {
         ContentSize size = ContentSize.of(length, bytes);
         ElementHasher hasher = new ElementHasher(hashKey, sink);
+        // The first flag says whether elements are pairs (member and score, or field and value). The second says
+        // whether field TTLs are read. Unknown types are compared by their DUMP payload.
         return switch (typeName) {
             case "string" -> new StringContentReader(key, hasher);
             case "list" -> new OrderedContentReader(key, false, size, hasher);
@@ -180,7 +194,7 @@ final class KeyReadState<E extends ElementSink> {
         return withValue && type == null;
     }
 
-    /** What the server's clock said in milliseconds, before and after it was asked for the expiry. */
+    /** Computes the expiry time, from the server's clock just before and just after the expiry was queried. */
     void setServerTime(long beforeMillis, long afterMillis) {
         readAtMillis = beforeMillis;
         expires = usesRelativeExpiry

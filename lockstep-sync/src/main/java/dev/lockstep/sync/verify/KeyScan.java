@@ -25,7 +25,9 @@ final class KeyScan {
 
     private static final long PAUSE_MILLIS = 250;
 
+    /** The deployment to scan: the source or the target. */
     private final Side side;
+
     private final int database;
     private final KeyFilter filter;
     private final BitSet wantedSlots;
@@ -51,9 +53,10 @@ final class KeyScan {
     }
 
     /**
-     * Scans all keys. Returns the slots in which keys may have been missed, usually none.
+     * Scans all keys. Returns the slots that were still moving after the rescan timeout, and in which keys may have been missed.
      *
-     * @param roundTripTime to the servers that the work reads
+     * @param roundTripTime the latency of the servers that {@code work} reads
+     * @param work processes one batch of keys
      */
     BitSet run(RoundTripTime roundTripTime, BatchExecutor.Work work) throws InterruptedException {
         if (!side.hasDatabase(database)) {
@@ -62,6 +65,7 @@ final class KeyScan {
         SideInspector inspector = new SideInspector(side);
         BatchExecutor batches =
                 new BatchExecutor(threads, roundTripTime, side.shards().size());
+        // The name of each slot's shard, from the cached topology. The inspector queries the servers instead.
         String[] owners = side.owners();
         List<String> scannedShards = inspector.shardsWith(wantedSlots);
         scan(scannedShards, wantedSlots, batches, work);

@@ -40,22 +40,33 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
     private static final long ROUND_INTERVAL_MILLIS = 250;
     /** Background rounds skip large keys for this multiple of the duration of the round that last read them. */
     private static final int LARGE_KEY_COOLDOWN_FACTOR = 20;
-    /** Nothing lags in the pause, so a difference need not last long. */
+    /** How long a differing key is rechecked in the last round. It is short, because writes are paused and the copy has caught up. */
     private static final Duration PAUSED_SETTLE_TIMEOUT = Duration.ofSeconds(1);
 
     private static final Duration REPAIR_TIMEOUT = Duration.ofSeconds(10);
 
+    /** Holds the connections to both sides, and does the reading and comparing. */
     private final VerifyRun run;
+
     private final VerifySettings settings;
+    /** Reports each source change that the copy processes, already mapped to the target's database and key name. */
     private final KeyChangeNotifier sourceChanges;
+
     private final RepairRequests repairRequests;
+    /** Finds keys that differ only by a slightly later expiry in the target, and has the copy transfer (repair) them again. */
     private final LateExpiries lateExpiries;
+
     private final Consumer<VerifyResult> results;
     private final Consumer<String> progressLines;
     private final ProgressLines progress;
+    /**
+     * The dirty keys, by their databases and names in the target. Also records if tracking is lost, which means that changes may have gone
+     * unreported.
+     */
     private final RecheckKeys dirtyKeys;
+    /** Adds the keys that change in the target to the dirty keys, using CLIENT TRACKING. */
     private final TargetChanges targetChanges;
-    /** Each database in which the target has had keys, or the source has changed one. */
+    /** The known databases of the target. CLIENT TRACKING names no database, so a key that it reports is compared in all of these. */
     private final Set<Integer> databases = new TreeSet<>();
 
     /** The keys that were large when a round read them last, as the source names them. */
@@ -82,6 +93,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
         this.results = results;
         this.progressLines = progressLines;
         this.dirtyKeys = new RecheckKeys(key -> settings.sourceName(key) != null, MAX_DIRTY_KEY_BYTES);
+        // The last argument says whether all keys of the target are compared.
         this.targetChanges = new TargetChanges(
                 run.target(),
                 dirtyKeys,
@@ -101,6 +113,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
         databases.addAll(new SideInspector(run.target()).keysByDatabase().keySet());
     }
 
+    /** Called for a change at the source. The arguments are already the target's database and name. */
     @Override
     public void onKeyChanged(int database, byte[] key) {
         sourceChangeCount.incrementAndGet();
@@ -154,7 +167,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
     }
 
     /**
-     * Runs rounds without the large keys, until a round is less than a quarter smaller than the previous round. This works off the many
+     * Runs rounds without the large keys, as long as each round has over 25% fewer keys than the previous round. This works off the many
      * small keys that changed while large keys were read.
      */
     private void convergeSmallKeys() throws InterruptedException {
@@ -176,12 +189,20 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
         keys.forEach(key -> markDirty(database, key));
     }
 
+    /**
+     * Runs rounds until they are short enough for a write pause, or stop getting shorter.
+     *
+     * @param pausesWrites whether Lockstep will pause the source's clients. If so, rounds that stay too long cause an exception. If the
+     *     operator stops the writers instead, they cause only a warning.
+     * @return false if the two sides are known to differ. True does not prove equality, and is also returned if tracking was lost.
+     */
     @Override
     public boolean converge(boolean pausesWrites) throws InterruptedException {
         ConvergencePolicy policy = new ConvergencePolicy();
         convergeSmallKeys();
         while (dirtyKeys.trackingLostReason() == null) {
             long startNanos = nowNanos();
+            // Waits until all changes of the target so far have been reported.
             targetChanges.awaitAll();
             long reportedBefore = sourceChangeCount.get();
             ComparisonRound round = compare(takeDirty(), progress::onRound);
@@ -193,6 +214,8 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
                 continue;
             }
             long changes = sourceChangeCount.get() - reportedBefore;
+            // PAUSE: a round is now short enough to run with writes paused. GIVE_UP: the rounds stay too long, or the
+            // dirty keys no longer fit into memory.
             ConvergencePolicy.Next next = dirtyKeys.hasOverflowed()
                     ? ConvergencePolicy.Next.GIVE_UP
                     : policy.afterRound(roundNanos, run.roundTripTime(), round.isMostlyLargeKeys());
@@ -224,7 +247,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
      * @param changes the number of changes that the source reported during the round
      */
     private boolean isDifferent(ComparisonRound round, long changes) throws InterruptedException {
-        // Large keys do not count: a key-by-key copy reports their changes only rarely.
+        // Large keys do not count, because a copy without PSYNC (key by key) reports their changes only rarely.
         long unequal = round.unequal().values().stream().mapToLong(List::size).sum()
                 - round.largeKeys().size();
         if (unequal > 2 * changes) {

@@ -32,13 +32,20 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** One connection to one server, in one of its databases, on which only reading commands are sent. Thread-safe. */
+/**
+ * A read-only connection to one database of one server, for comparing source and target. Thread-safe.
+ *
+ * <p>To save memory, it builds no reply objects. Each {@code ReadCommand} has a handler, which receives the reply element by element, with
+ * the array nesting depth and the index. An error reply is not thrown, but stored as the command's {@code refusal()}.
+ */
 final class ReadConnection implements AutoCloseable {
 
     static final String CLIENT_NAME = "lockstep-verify";
 
     private final NodeAddress address;
+    /** The underlying Netty connection, used in raw mode. */
     private final ServerLink link;
+
     private final ReplyDispatcher replies;
     private final Duration replyTimeout;
     private final LongSupplier nanoClock;
@@ -46,6 +53,7 @@ final class ReadConnection implements AutoCloseable {
     private volatile long minRoundTripNanos = Long.MAX_VALUE;
     private volatile long lastReplyNanos;
     private String runId = "";
+    /** The server's version-dependent features; all off until {@code identify} has run. */
     private ServerTraits traits = new ServerTraits(false, false, false, false, false);
 
     private ReadConnection(
@@ -149,11 +157,13 @@ final class ReadConnection implements AutoCloseable {
             }
         }
         InfoText fields = new InfoText(info.toString());
+        // NO-TOUCH keeps these reads from affecting eviction, but crashes some server versions.
         if (NoTouch.isSafe(fields)) {
             execute(List.of(ReadCommand.ifAllowed((text, depth, index) -> {}, "CLIENT", "NO-TOUCH", "ON")));
         }
         runId = Objects.requireNonNullElse(fields.field("run_id"), "");
         ServerVersion version = ServerVersion.asRedis(fields);
+        // Stream counters exist since 7.0, and a group's entries-read is replicated since 7.2.
         traits = new ServerTraits(
                 supportsCommand[0],
                 supportsCommand[1],
@@ -298,16 +308,16 @@ final class ReadConnection implements AutoCloseable {
             done.countDown();
         }
 
-        /** Returns when all have ended, or so many milliseconds after they were sent. */
+        /** Waits until the batch is answered or has failed, but at most until {@code millis} after it was sent. */
         void awaitAtMost(long millis) throws InterruptedException {
             boolean unused = done.await(
                     sentAtNanos + TimeUnit.MILLISECONDS.toNanos(millis) - nanoClock.getAsLong(), TimeUnit.NANOSECONDS);
         }
 
         /**
-         * Waits until all have ended. That may take long over a slow link, as long as the server answers earlier commands.
+         * Waits for all replies. The timeout restarts whenever an earlier batch is answered, so a slow network does not trigger it.
          *
-         * @throws RedisException if one of them was not answered: the connection is lost, or was closed because of the silence
+         * @throws RedisException if the connection is lost or times out
          */
         void await() throws InterruptedException {
             while (!done.await(remainingNanos(), TimeUnit.NANOSECONDS)) {

@@ -35,7 +35,7 @@ final class SideInspector {
         this.side = side;
     }
 
-    /** How many keys each database has, those that are expired and not removed yet included. */
+    /** The number of keys in each database, including expired keys that have not been removed yet. */
     Map<Integer, Long> keysByDatabase() throws InterruptedException {
         Map<Integer, Long> keys = new TreeMap<>();
         for (String text : queryAll("INFO", "keyspace")) {
@@ -63,7 +63,10 @@ final class SideInspector {
         return ids;
     }
 
-    /** Finds out whether a Redis Cluster has a database of this number: some of Valkey 9 have several. */
+    /**
+     * Tests with SELECT whether a cluster has this database, and if so records it in the side. A Valkey 9 cluster may have several
+     * databases.
+     */
     void probeDatabase(int database) throws InterruptedException {
         if (side.hasDatabase(database) || side.shards().isEmpty()) {
             return;
@@ -78,7 +81,7 @@ final class SideInspector {
         }
     }
 
-    /** Whether every server counts what is added to and read from streams. */
+    /** Whether all primaries report the stream counters of Redis 7.0, such as {@code entries-added}. */
     boolean haveStreamCounters() throws InterruptedException {
         boolean all = true;
         for (String shard : side.shards()) {
@@ -118,7 +121,7 @@ final class SideInspector {
         return functions;
     }
 
-    /** What differs between the source's functions and those that each shard of the target has, in words. */
+    /** Compares the function libraries of every shard with those of the source's first shard. Returns one message per difference. */
     static List<String> differences(Map<String, Map<String, String>> source, Map<String, Map<String, String>> target) {
         Map<String, String> expected =
                 source.isEmpty() ? Map.of() : source.values().iterator().next();
@@ -215,7 +218,7 @@ final class SideInspector {
         }
     }
 
-    /** The reply to FUNCTION LIST WITHCODE. */
+    /** Parses the reply to FUNCTION LIST WITHCODE. At nesting depth 2, each library has alternating field names and values. */
     private static final class Libraries implements StreamedReply.ReplyHandler {
         private final Map<String, String> code = new TreeMap<>();
         private String field = "";

@@ -17,8 +17,11 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads many keys of one database at the source or the target of a comparison. It works in rounds, each of which pipelines the keys' next
- * commands to all servers in parallel. Thread-safe.
+ * Reads and hashes many keys of one database at one side (the source or the target) of a comparison. Thread-safe.
+ *
+ * <p>Each key has a {@code KeyReadState}, which supplies its next commands (type and expiry, then size, then pages of the value) and
+ * consumes their replies. In each round, this class pipelines those commands to all servers in parallel, up to a budget of reply bytes. It
+ * also handles redirects and other error replies (refusals).
  */
 final class SideReader {
     /* If a key's slot moves, its server is lost, or its type changes during the reading, the key is read again from the beginning
@@ -31,6 +34,7 @@ final class SideReader {
     private final int database;
     private final boolean streamCounters;
     private final boolean fieldExpiry;
+    /** The random key of the hash function; not a Redis key. */
     private final HashKey hashKey;
 
     /**
@@ -40,8 +44,8 @@ final class SideReader {
     private volatile long expectedStringBytes = StringContentReader.FIRST_BYTES;
 
     /**
-     * @param streamCounters whether to look at what only servers since 7.0 count of streams
-     * @param fieldExpiry whether to look at the expiry times of hash fields
+     * @param streamCounters whether to read the stream counters of Redis 7.0, such as {@code entries-added}
+     * @param fieldExpiry whether to read the expiry times of hash fields
      */
     SideReader(Side side, int database, boolean streamCounters, boolean fieldExpiry, HashKey hashKey) {
         this.side = side;
@@ -81,7 +85,7 @@ final class SideReader {
         return side.roundTripTime();
     }
 
-    /** The states of the keys, in their order. */
+    /** Returns each key's type, expiry and value digest, in the order of the keys. */
     List<KeyState> readStates(List<byte[]> keys) throws InterruptedException {
         List<KeyState> states = new ArrayList<>(keys.size());
         long strings = 0;
@@ -96,6 +100,7 @@ final class SideReader {
                     reading.size()));
             if (reading.type().equals("string")) {
                 strings++;
+                // For a string, elementsRead() counts bytes.
                 bytes += Math.min(reading.elementsRead(), StringContentReader.FIRST_BYTES);
             }
         }
@@ -146,6 +151,7 @@ final class SideReader {
 
     private void readToCompletion(List<Pending> unfinished) throws InterruptedException {
         Retries retries = new Retries(side);
+        // Concurrent reads share the side's budget of reply bytes.
         side.onReadStarted();
         try {
             while (!unfinished.isEmpty()) {
@@ -194,7 +200,7 @@ final class SideReader {
         return failure;
     }
 
-    /** What one round asks of one server. */
+    /** The commands that one round sends to one server. */
     private final class Batch {
         private final NodeAddress address;
         private final List<Pending> keys = new ArrayList<>();
@@ -215,7 +221,7 @@ final class SideReader {
             }
         }
 
-        /** Adds the next commands of a key, and returns the bytes that they ask for. */
+        /** Adds a key's next commands, and returns the estimated size of their replies. */
         long add(Pending pending, long bytesLeft) {
             if (node == null) {
                 keys.add(pending);
@@ -259,6 +265,7 @@ final class SideReader {
         String processReplies() {
             RedisException lost = pipeline == null ? unreachable : pipeline.failure();
             if (lost != null) {
+                // Makes the topology watcher check the server again.
                 side.suspect(address, "it could not be read");
                 keys.forEach(pending -> pending.restart(null));
                 return lost.getMessage();

@@ -11,8 +11,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reads and hashes a Redis stream for a comparison: its metadata, entries, groups, consumers and pending entries, but no idle times.
  *
- * <p>Replies arrive element by element: {@code depth} is the array nesting level, and {@code index} the position in the array. Each item is
- * hashed as a name (its identity) and a body (its content), and added to the digest of one {@link Part}.
+ * <p>The caller sends what {@code nextCommands} returns until that is empty. Replies reach the nested handlers element by element:
+ * {@code depth} is the array nesting level, and {@code index} the position in the array.
+ *
+ * <p>{@code hasher.name(a).body(b).end(part)} hashes one item with identity a and content b, and adds it to the digest of that part. Each
+ * part, such as entries or groups, has its own digest, so that a report can say what differs.
  */
 final class StreamContentReader extends ContentReader {
 
@@ -20,14 +23,22 @@ final class StreamContentReader extends ContentReader {
 
     private static final List<String> HEADER_FIELDS_BEFORE_7 = List.of("last-generated-id");
     private static final int PENDING_PAGE = 1_000;
-    /** A target without XNACK gives released entries to this consumer. It is compared as if they had no consumer. */
+    /**
+     * XNACK leaves pending entries without a consumer. If the target lacks XNACK, the copy gives them to this placeholder, which therefore
+     * counts as no consumer.
+     */
     private static final ByteBuffer STAND_IN_CONSUMER =
             ByteBuffer.wrap(Loss.STAND_IN_CONSUMER.getBytes(StandardCharsets.US_ASCII));
 
     private final ServerTraits server;
 
     private boolean started;
+    /**
+     * The ID ranges of the entries that are still unread. It splits them into ranges of about one page (one XRANGE reply), so that several
+     * pages can be pipelined.
+     */
     private final IdRanges unread = new IdRanges();
+
     private final List<Group> groups = new ArrayList<>();
 
     StreamContentReader(byte[] key, ServerTraits server, ContentSize size, ElementHasher hasher) {
@@ -44,6 +55,8 @@ final class StreamContentReader extends ContentReader {
             commands.add(ReadCommand.of(new Header(), "XINFO", "STREAM", key));
             commands.add(ReadCommand.of(new Groups(), "XINFO", "GROUPS", key));
         }
+        // take() gets the estimated number of unread pages, and the number allowed in this round trip. expecting()
+        // declares the estimated reply size, here that of one page.
         for (Range range : unread.take(size.pagesFrom(elementsRead), budget.pages())) {
             Entries entries = new Entries(range, size.elementsPerPage());
             commands.add(
@@ -80,6 +93,7 @@ final class StreamContentReader extends ContentReader {
                 if (++entryCount == 1) {
                     firstId = ReadConnection.text(bytes);
                 }
+                // The page is full, so the rest of its range may have more entries.
                 if (entryCount == pageSize) {
                     unread.continueAfter(range, firstId, ReadConnection.text(bytes));
                 }
@@ -178,7 +192,7 @@ final class StreamContentReader extends ContentReader {
         }
     }
 
-    /** One group: its consumers, and page by page what is pending. */
+    /** Reads one group's consumers, and its pending entries page by page. */
     private final class Group {
         private final byte[] name;
         private boolean started;
@@ -189,7 +203,7 @@ final class StreamContentReader extends ContentReader {
             this.name = name;
         }
 
-        /** @param bytesLeft the bytes that it may ask for */
+        /** Returns the group's next commands, for replies of about {@code bytesLeft} bytes at most. */
         List<ReadCommand> next(long bytesLeft) {
             List<ReadCommand> commands = new ArrayList<>();
             if (!started) {

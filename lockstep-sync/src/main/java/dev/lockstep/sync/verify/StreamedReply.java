@@ -6,7 +6,10 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** Decodes the RESP2 replies of one connection, and passes each on piece by piece. Confined to the thread that reads the connection. */
+/**
+ * A streaming RESP2 decoder: it passes each string or integer of a reply to a callback as soon as that element has arrived. Confined to the
+ * thread that reads the connection.
+ */
 final class StreamedReply {
     /* It builds no reply objects and allocates nothing per element, so long arrays and large elements need no heap. */
 
@@ -39,7 +42,7 @@ final class StreamedReply {
     private int windowStart;
     private int windowEnd;
 
-    /** The length of the string that comes next; -1 if a line does. */
+    /** The length of the bulk string that is being read; -1 if a header line comes next. */
     private int bulkLength = -1;
 
     /** Collects a string that does not fit into the window. */
@@ -56,6 +59,7 @@ final class StreamedReply {
      */
     boolean read(ByteBuf in, ReadCommand command) {
         while (true) {
+            // Both methods return false if they need more input.
             if (bulkLength < 0 ? readLine(command) : readString(in, command.handler())) {
                 if (depth == 0 && bulkLength < 0) {
                     return true;
@@ -68,7 +72,7 @@ final class StreamedReply {
         }
     }
 
-    /** Whether it has taken input beyond the latest reply. */
+    /** Whether the window still holds bytes that have not been decoded. */
     boolean hasInput() {
         return windowStart < windowEnd;
     }

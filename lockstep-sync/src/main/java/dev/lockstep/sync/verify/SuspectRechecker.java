@@ -13,8 +13,12 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads keys that differed between source and target again, until each is found equal, different or unsettled (it keeps changing). One
- * thread runs it. Any thread may add keys, and blocks while too many are pending.
+ * Rereads the keys that differed between source and target (suspects), since a single difference may only be replication lag.
+ *
+ * <p>Each {@code Suspect} schedules its own next read, and decides its verdict. It is equal once both sides match, different if both stay
+ * unchanged for a fifth of the timeout, and unsettled if it keeps changing until the timeout.
+ *
+ * <p>One thread runs {@code call}. Any thread may add keys, and blocks while too many are pending.
  */
 final class SuspectRechecker implements Callable<Boolean> {
 
@@ -24,7 +28,7 @@ final class SuspectRechecker implements Callable<Boolean> {
     }
 
     private static final int MAX_PENDING = 20_000;
-    /** Beyond so many keys, one that a scan returns twice counts twice. */
+    /** Bounds the memory of {@code known}. Beyond this size, a key that SCAN returns twice may be reported twice. */
     private static final int MAX_REMEMBERED = 200_000;
 
     /** How many keys are read together at low latency. */
@@ -65,7 +69,7 @@ final class SuspectRechecker implements Callable<Boolean> {
         }
     }
 
-    /** How many are not judged yet. */
+    /** The number of keys without a verdict. */
     synchronized int pendingCount() {
         return pendingCount;
     }
@@ -75,7 +79,7 @@ final class SuspectRechecker implements Callable<Boolean> {
         complete = true;
     }
 
-    /** Returns when all are judged and nothing more will come. */
+    /** Runs until {@code complete()} has been called and every key has a verdict. Always returns true. */
     @Override
     public Boolean call() throws InterruptedException {
         for (List<Suspect> due = awaitDue(batchSize()); due != null; due = awaitDue(batchSize())) {

@@ -5,7 +5,14 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Reads and hashes a hash (fields, values and field expiry times) or a set: with one command if it is small, otherwise by a scan. */
+/**
+ * Reads a Redis hash or set, and computes its digest for a comparison. A small value is read with one command, and any other with HSCAN or
+ * SSCAN.
+ *
+ * <p>The caller sends what {@code nextCommands} returns until that is empty. Replies arrive element by element, with their array nesting
+ * {@code depth} and {@code index}. {@code hasher.name(a).body(b).end(part)} adds one element with identity a and content b to the digest of
+ * either the values or the field expiry times.
+ */
 final class UnorderedContentReader extends ContentReader {
     /* HSCAN and SSCAN may return an element twice if the hash table shrinks meanwhile. That shows as more elements than HLEN or SCARD
      * reported, and the caller must then deduplicate. If fields expire, the test is unreliable, since HLEN counts expired fields that a
@@ -44,6 +51,7 @@ final class UnorderedContentReader extends ContentReader {
     private ReadCommand elementsCommand(int pagesAllowed) {
         hasMore = false; // unless a cursor comes
         ContentSize size = size();
+        // A page is about 256 KiB of reply. If the server did not report the value's size, request only one page.
         int pages = size.guessed() ? 1 : pagesAllowed;
         long count = small ? size.elements() : pages * size.elementsPerPage();
         ReadCommand command = small
@@ -51,6 +59,7 @@ final class UnorderedContentReader extends ContentReader {
                 : ReadCommand.of(this::onScanReply, isHash ? "HSCAN" : "SSCAN", key, cursor, "COUNT", count);
         long fieldNameBytes =
                 readsFieldExpiry ? Math.min(count, size.elements()) * ContentSize.ELEMENT_OVERHEAD_BYTES : 0;
+        // expecting() declares the estimated reply size, with which the caller limits the bytes in flight.
         return command.expecting(size.bytesOf(pages) + fieldNameBytes);
     }
 

@@ -17,18 +17,19 @@ import java.util.Set;
 import java.util.function.Consumer;
 
 /**
- * A comparison of two deployments, whatever kind and sharding each has: whether the target holds exactly the keys of the source,
- * with the same values, types and expiry times. It only reads.
+ * Compares two deployments of any kind and sharding: whether the target holds exactly the keys of the source, with the same values, types
+ * and expiry times. It only reads.
  *
  * <pre>{@code
  * VerifyResult result = Verify.between(source, target).run();
  * }</pre>
  *
- * <p>Both sides may be written to meanwhile. A key that differs is read again until neither side has changed for a fifth of the
- * {@link #patience}, so a copy may lag by no more than that; a key that changes all the time is unsettled.
+ * <p>Both sides may be written to meanwhile, so a key that differs is read again. It is reported as different once neither side has changed
+ * for a fifth of the {@code patience} timeout, which is 2 s by default. The target must not lag by more than that. A key that keeps
+ * changing for the whole timeout is reported as unsettled.
  *
- * <p>It ignores the keys that begin with {@code lockstep:ck:}, which are the checkpoints of a copy, and a server's internals:
- * encodings, access times, idle times of consumers. Not thread-safe; may run several times.
+ * <p>It ignores the keys that begin with {@code lockstep:ck:}, in which a copy stores its progress, and a server's internals: encodings,
+ * access times, idle times of consumers. Not thread-safe; may run several times.
  */
 public final class Verify {
 
@@ -68,10 +69,10 @@ public final class Verify {
     }
 
     /**
-     * The numbers of the databases to compare, each with that of the same number. If not set: where a URI names one other
-     * than 0, that one; otherwise each that has keys on either side.
+     * Selects the databases to compare. By default, all databases with keys on either side are compared. But if a URI names a database
+     * other than 0, only the databases of the two URIs are compared.
      *
-     * @throws IllegalArgumentException if one is negative, or the deployments name others
+     * @throws IllegalArgumentException if a number is negative, or a URI also names a database
      */
     public Verify databases(Set<Integer> numbers) {
         if (numbers.stream().anyMatch(number -> number < 0)) {
@@ -104,8 +105,8 @@ public final class Verify {
     }
 
     /**
-     * For a target that {@link dev.lockstep.sync.SyncSettings#copyName several copies share}: function libraries that only the target
-     * has are no difference. The databases, patterns and mappings decide which of its keys count, as always.
+     * Declares that several sources are copied into the target (see {@code SyncSettings.copyName}). Function libraries that only the target
+     * has are then not reported. This does not change which keys are compared.
      */
     public Verify sharedTarget() {
         isTargetShared = true;
@@ -126,8 +127,8 @@ public final class Verify {
     }
 
     /**
-     * Compares only the keys whose names at the source have these slots, such as {@link dev.lockstep.sync.Sync#slots}, in place of a
-     * {@link #member}'s. The function libraries go with slot 0.
+     * Compares only the keys whose source names hash to these slots, such as those from {@code Sync.slots()}. It overrides an earlier call
+     * of {@code member}. Function libraries are compared only if slot 0 is included.
      */
     public Verify slots(List<SlotRange> chosen) {
         slots = List.copyOf(chosen);

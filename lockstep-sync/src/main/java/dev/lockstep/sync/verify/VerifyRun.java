@@ -45,13 +45,14 @@ final class VerifyRun implements AutoCloseable {
      * source lacks. A key that seems to differ (a suspect) goes to the SuspectRechecker, which reads it repeatedly until it is equal,
      * different, or unsettled (it keeps changing). */
 
-    /** They serve only the topology watchers. */
+    /** The threads for watching the topologies. Each side has its own event loops for reading keys. */
     private static final int IO_THREADS = 2;
 
     private final NetworkThreads network;
     private final Side source;
     private final Side target;
     private final VerifySettings settings;
+    /** The random key of the hash function that both sides use for their digests. */
     private final HashKey hashKey;
 
     private final long startNanos;
@@ -112,7 +113,7 @@ final class VerifyRun implements AutoCloseable {
         }
     }
 
-    /** An ordinary comparison of everything. */
+    /** Runs a whole comparison of keys and function libraries, from connecting to closing. */
     static VerifyResult compare(VerifySettings settings) throws InterruptedException {
         try (VerifyRun run = open(settings)) {
             run.compareAll(null);
@@ -157,8 +158,8 @@ final class VerifyRun implements AutoCloseable {
     /**
      * Reads these keys once on both sides. Any thread may call it.
      *
-     * @param names by database, as the source names them
-     * @param round receives their states
+     * @param names the source's key names, by source database
+     * @param round collects each key's type, expiry and digest on both sides
      */
     void read(Map<Integer, List<byte[]>> names, ComparisonRound round) throws InterruptedException {
         BatchExecutor batches =
@@ -191,7 +192,7 @@ final class VerifyRun implements AutoCloseable {
                 .toList();
     }
 
-    /** Gives each of these keys its verdict. */
+    /** Rereads these keys until each is equal, different or unsettled, and adds the verdicts to this run's result. */
     void recheck(int database, List<byte[]> names, Duration settleTimeout) throws InterruptedException {
         if (names.isEmpty()) {
             return;
@@ -263,7 +264,7 @@ final class VerifyRun implements AutoCloseable {
         return new DatabasePair(source, settings.map().targetDatabase(source));
     }
 
-    /** The source's other databases that become the same database at the target. */
+    /** The other source databases that the user has mapped to the same target database. */
     private List<Integer> merged(DatabasePair pair) {
         return settings.map().isIdentity()
                 ? List.of()
@@ -272,12 +273,15 @@ final class VerifyRun implements AutoCloseable {
                         .toList();
     }
 
+    /** Returns the cached reader that reads a key on both sides concurrently, or creates it. */
     private PairedReader readerFor(DatabasePair pair) throws InterruptedException {
         PairedReader known = readers.get(pair);
         if (known == null) {
             SideInspector atSource = new SideInspector(source);
             SideInspector atTarget = new SideInspector(target);
+            // The stream counters of Redis 7.0 are compared only if both sides have them.
             boolean streamCounters = atSource.haveStreamCounters() && atTarget.haveStreamCounters();
+            // Finds out whether the databases exist, since most clusters have only database 0.
             atSource.probeDatabase(pair.source());
             atTarget.probeDatabase(pair.target());
             List<SideReader> merged = new ArrayList<>();
@@ -328,6 +332,10 @@ final class VerifyRun implements AutoCloseable {
         return numbers.stream().map(this::pair).toList();
     }
 
+    /**
+     * Compares one database in three phases: COMPARE scans the source, EXTRA scans the target for keys that the source lacks, and SETTLE
+     * waits for the suspects' verdicts. Each scan returns the slots in which a migration may have hidden keys.
+     */
     private void compareDatabase(DatabasePair pair, Both<Long> totals, @Nullable DeferredKeys deferred)
             throws InterruptedException {
         PairedReader sides = readerFor(pair);
@@ -343,7 +351,8 @@ final class VerifyRun implements AutoCloseable {
                 source, await(recheckTask, comparing, progress(Phase.COMPARE, pair, totals.source(), rechecker)));
         comparedKeys += keysInPhase.getAndSet(0);
         if (searchedDatabases.add(pair.target())) {
-            // The patterns are for the source's names.
+            // The patterns match source names. If keys are renamed, scan all keys; sourceName() below returns null for
+            // those that are not selected.
             KeyFilter filter = settings.map().renamesKeys() ? KeyFilter.ALL : settings.filter();
             KeyScan ofTarget = new KeyScan(
                     target, pair.target(), filter, settings.slotsAtTarget(), settings.settleTimeout(), rate, threads);

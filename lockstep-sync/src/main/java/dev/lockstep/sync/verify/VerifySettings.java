@@ -57,7 +57,7 @@ record VerifySettings(
                 listener);
     }
 
-    /** The slots in which the target may have the compared keys. */
+    /** The slots in which the target may have the compared keys. Renaming changes a key's slot, so it may then be any slot. */
     BitSet slotsAtTarget() {
         return map.renamesKeys() ? SlotSets.all() : slots;
     }
@@ -94,14 +94,17 @@ record VerifySettings(
                 : List.of(new DatabasePair(source.database(), target.database()));
     }
 
-    /** The selected databases of the source that become this one of the target. */
+    /** The selected source databases that are mapped to the given target database. */
     List<Integer> sourceDatabases(int atTarget) {
         return map.sourceDatabases(atTarget).stream()
                 .filter(number -> databases.isEmpty() || databases.contains(number))
                 .toList();
     }
 
-    /** The source's name for a key of the target; null if that is not selected. */
+    /**
+     * Maps a target key back to its source name. Returns null if the key is outside the filter or the slots, or is one of Lockstep's own
+     * metadata keys on either side.
+     */
     byte @Nullable [] sourceName(byte[] atTarget) {
         byte[] name = map.sourceName(atTarget);
         return name != null

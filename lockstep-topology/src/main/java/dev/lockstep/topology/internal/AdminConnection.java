@@ -43,7 +43,7 @@ public final class AdminConnection {
 
     private static final Set<String> CONTAINER_COMMANDS = Set.of("ACL", "CLIENT", "CLUSTER", "CONFIG", "SENTINEL");
     private static final StringCodec UTF8 = StringCodec.UTF8;
-    /** Lettuce's message for a command that it has certainly not sent. It may say so for a moment after it has connected. */
+    /** Lettuce's message for a command that it has certainly not sent. This error can also occur just after connecting. */
     private static final String NOT_SENT_MESSAGE = "Currently not connected";
 
     private static final int MAX_ATTEMPTS = 5;
@@ -266,7 +266,7 @@ public final class AdminConnection {
         }
     }
 
-    /** A command's name. In lower case, so that Lettuce passes MULTI on as it is instead of collecting what follows. */
+    /** A command's name. {@code toString()} is in lower case, so that Lettuce does not recognize MULTI and enter its transaction mode. */
     private record Keyword(String text) implements ProtocolKeyword {
         @Override
         @SuppressWarnings("deprecation") // abstract in Lettuce 6.3 and 6.4

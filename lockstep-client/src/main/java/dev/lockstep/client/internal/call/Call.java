@@ -85,6 +85,7 @@ public final class Call {
     public final RedisCommand<?, ?, ?> command;
     public final EncodedRequest request;
     public final CommandTraits traits;
+    /** The settings of the view that made the call: consistency, durability, timeout and session state. */
     public final CallPolicy policy;
     /** The slot of the call's keys in a Redis Cluster; -1 if it has no key. {@link #NO_CLUSTER} elsewhere. */
     public final int slot;
@@ -108,7 +109,7 @@ public final class Call {
     /** Whether the codec is known to decode any bytes. If not, the reply is recorded first, and decoded where a failure is safe. */
     public boolean decodesSafely;
 
-    /** The shard or slot handoff queue that has the call; null until it is routed. */
+    /** The component that currently has the call: a shard, or the queue of a slot that is changing its owner. Null until it is routed. */
     private volatile @Nullable CallDestination destination;
     /** Says why the call is unsent, if its destination cannot know; null for nearly all calls. */
     public volatile @Nullable Supplier<String> waitReason;
@@ -132,7 +133,7 @@ public final class Call {
 
     /** Whether an {@code ASKING} must precede the call, because its node is importing the slot. */
     public volatile boolean needsAsking;
-    /** How many redirects the call has got, or how many connections to a proxy have ended under it. */
+    /** How many redirects the call has received, or how many proxy connections were lost while it was in flight. */
     public int redirects;
 
     /** The link that has queued the call. Used only for the message of an exception, so a stale value does no harm. */
@@ -169,7 +170,7 @@ public final class Call {
     /** Whether a replica has answered with a redirection, such as the CLUSTERDOWN of an election. */
     public volatile boolean redirectedByReplica;
 
-    // For the counters, which count a read once however often it is rerouted.
+    // Flags for the statistics, which count a read once however often it is rerouted.
     public boolean rerouted;
     public boolean fellBackToPrimary;
     public boolean foundNoReplica;
@@ -178,7 +179,7 @@ public final class Call {
     @Nullable
     public Position requiredPosition;
 
-    /** Links the calls that the sweep of {@link DeadlineSweeper} has not seen yet. */
+    /** The next older call in the {@code DeadlineSweeper}'s linked stack of new calls. */
     @Nullable
     Call previousInStack;
 
@@ -207,6 +208,8 @@ public final class Call {
         this.slot = slot;
         this.policy = policy;
         if (policy.readsReplicas()) {
+            // A replica may answer only if it has all that the session has seen, so the session needs each reply's
+            // offset.
             policy.floors().enablePositionTracking();
         }
         this.buckets = policy.floors().bucketsOf(command, traits, request);
@@ -263,7 +266,7 @@ public final class Call {
         return policy.floors().forShard(shard);
     }
 
-    /** Makes the thread's reads of these keys follow this write to the primary, until the write has ended. */
+    /** Registers this write as unanswered. Until it ends, the same thread's reads of its keys go to the primary too. */
     public void countAsPendingWrite() {
         // A single synchronous command (isAlone) is not registered, since its thread cannot read before the command
         // returns.
@@ -353,12 +356,15 @@ public final class Call {
                 + " Write with Durability.none(), or use an endpoint whose INFO replication has them");
     }
 
-    /** Whether replicas can answer none of the session's reads until the position of this call's reply is known. */
+    /** Whether the call may touch any key. No replica can then serve the session until the call's replication position is known. */
     public boolean raisesAllFloors() {
         return buckets.isAll() && policy.floors().tracksPositions();
     }
 
-    /** Whether the client must soon learn the replication position at which the primary executed the call. */
+    /**
+     * Whether the client must soon learn the replication position at which the primary executed the call. Replica reads, durable writes,
+     * commands that return the replication ID ({@code WitnessCommand}) and the detection of lost writes need it.
+     */
     public boolean needsPosition() {
         return policy.floors().tracksPositions()
                 || isDurable()
@@ -400,7 +406,7 @@ public final class Call {
         STATE.compareAndSet(this, SENT, UNSENT);
     }
 
-    /** True for exactly one caller, which may then complete the command. */
+    /** Ends the call. Returns true to exactly one thread, which may then complete the command. */
     public boolean claim() {
         return releaseIfEnded(state != ENDED && (int) STATE.getAndSet(this, ENDED) != ENDED);
     }
@@ -518,8 +524,8 @@ public final class Call {
     }
 
     /**
-     * Whether the call may be sent again after this error of a proxy. A proxy splits a command with several keys, and may have passed on
-     * a part. A script may have written, and then returned such an error itself.
+     * Whether the call may be sent again after this error of a proxy. A write is retried only if the proxy has not forwarded it. That is
+     * uncertain for a multi-key command, which a proxy splits, and for a script, which may itself return such an error after writing.
      */
     public boolean canRetryAfterProxyError(String proxyError) {
         return traits.isRead()

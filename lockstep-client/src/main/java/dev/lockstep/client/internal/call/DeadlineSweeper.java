@@ -25,9 +25,12 @@ public final class DeadlineSweeper {
     private static final long STALL_THRESHOLD_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
     private static final long STALL_GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(30);
-    /** The interval while all open calls block in a server, far from their deadlines, as those of idle queue consumers do. */
+    /**
+     * The longer interval, used while all pending calls are blocking commands far from their deadlines, such as an idle consumer's BLPOP.
+     */
     static final long SLOW_SWEEP_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
+    /** The number of stacks. Threads are spread over them to reduce contention. */
     private static final int STRIPES = 4;
 
     /** Ends calls before their deadline. Runs with each sweep, on the timer thread and under no lock. */
@@ -188,7 +191,10 @@ public final class DeadlineSweeper {
         return List.copyOf(pending);
     }
 
-    /** Whether a {@link Limiter} is set. It sees only calls, so a thread that waits for something else must then add a placeholder call. */
+    /**
+     * Whether a {@code Limiter} is set. A limiter sees only calls, so a thread that waits without a call, for example for a connection,
+     * must add a placeholder call to be counted.
+     */
     public boolean hasLimiter() {
         return limiter != null;
     }
@@ -212,7 +218,8 @@ public final class DeadlineSweeper {
     }
 
     /**
-     * Whether the call has ended. For a call that its caller has cancelled, {@code claim()} also records the end, since nothing else does.
+     * Whether the call has ended. If the application has cancelled the command, nothing else marks the call as ended, so {@code claim()}
+     * does that here.
      */
     private static boolean isDone(Call call) {
         boolean done = call.isDone();

@@ -12,7 +12,12 @@ import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** How to merge the replies of a command that was split across the slots or shards of a Redis Cluster. */
+/**
+ * How to merge the replies of a command that was split across the slots or shards of a Redis Cluster.
+ *
+ * <p>Each strategy writes to the caller's output as Lettuce's decoder would: {@code multi(n)} starts an array, {@code complete(1)} ends an
+ * element, and {@code complete(0)} ends the reply.
+ */
 public enum MergeStrategy implements SplitCommand.ReplyMerger {
     /** One string for each key, in the order of the keys. */
     VALUES {

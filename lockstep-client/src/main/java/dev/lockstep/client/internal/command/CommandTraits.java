@@ -35,7 +35,7 @@ public record CommandTraits(
         UNREPEATABLE_READ,
         /** One step of an iteration whose cursor is valid on one process only. */
         SCAN,
-        /** A second execution leaves the same data, and its reply misleads no caller. */
+        /** A write that is safe to retry: a second execution leaves the same data, and the caller can use its reply. */
         REPEATABLE_WRITE,
         /** A REPEATABLE_WRITE only with certain arguments: see {@link #isRepeatable}. */
         SET,
@@ -43,7 +43,7 @@ public record CommandTraits(
         WRITE,
         /** Changes the role of the server that it reaches. It is never repeated, and no replica receives it. */
         ROLE_CHANGE,
-        /** Decides whether, in which database or as which user the later commands of its connection run. */
+        /** Changes how the connection's later commands run, as MULTI, SELECT and AUTH do. */
         PREAMBLE,
         /** Not listed: a WRITE, unless {@code CommandLookup} learns that it blocks or only reads. */
         UNKNOWN,
@@ -129,7 +129,7 @@ public record CommandTraits(
                 "it would change a connection that all callers share: set user, password and options when connecting";
         addRefused(Access.PREAMBLE, shared, "AUTH HELLO RESET");
         addRefused(Access.WRITE, shared, "READONLY READWRITE QUIT ASKING SYNC PSYNC");
-        // Such as DEL and EVAL.
+        // The remaining commands with known key positions, such as DEL and EVAL, are ordinary writes.
         KeySpec.listedCommands().forEach(name -> BY_NAME.putIfAbsent(name, WRITE));
         for (CommandType type : CommandType.values()) {
             BY_TYPE.put(type, forName(type.toString()));
@@ -225,8 +225,8 @@ public record CommandTraits(
     }
 
     /**
-     * Whether the command only records which consumer got which entries (XREADGROUP). If a failover loses that record, the server
-     * delivers the entries again. A reply that was withheld until replicas confirm it could be lost to its consumer.
+     * Whether the command is XREADGROUP, which only records which consumer got which entries. Such a write never waits for replicas. If a
+     * failover loses it, the server just delivers the entries again, whereas a reply that waited might never reach its consumer.
      */
     public boolean isStreamDelivery() {
         return access == Access.MAYBE_BLOCKING_WRITE;

@@ -24,7 +24,7 @@ public final class EncodedRequest {
     private final byte[] bytes;
     private final int length;
 
-    /** Where the first argument begins, and its length; -1 without arguments. Found once, while the bytes are in the cache. */
+    /** The offset of the first argument; -1 if there is none. Computed once, while the bytes are still in the CPU cache. */
     private final int firstArgOffset;
 
     private final int firstArgLength;

@@ -72,7 +72,9 @@ public final class GroupCommit {
     }
 
     private final ShardHistory shard;
+    /** Supplies each replica's last known offset. Only replicas that a failover could promote count. */
     private final Supplier<List<ReplicaRouter.ReplicaStatus>> replicas;
+
     private final Counters counters;
 
     private volatile boolean hasWaitingWrites; // written under the lock
@@ -95,9 +97,9 @@ public final class GroupCommit {
     }
 
     /**
-     * Takes a write that a primary has executed.
+     * Queues the reply of a write that a primary has executed, until enough replicas have the write.
      *
-     * @param mark covers the write; null if the node that executed it is no longer the primary
+     * @param mark the placeholder for the write's position; null if the node that executed it is no longer the primary
      * @param deliver gives the primary's reply to the caller
      */
     public void awaitConfirmation(Call call, @Nullable PositionMark mark, Runnable deliver, long nowNanos) {
@@ -188,6 +190,7 @@ public final class GroupCommit {
         }
         for (ReplicaRouter.ReplicaStatus replica : statuses) {
             if (replica.promotable() && replica.appliedOffset() < targetOffset) {
+                // Polls the replica's offset. The reply triggers confirmWrites() again.
                 replica.refresh().run();
             }
         }

@@ -69,8 +69,10 @@ final class KeyRepair {
                 write.key().duplicate().get(key);
                 unsentKeys.add(ByteBuffer.wrap(key));
             }
+            // Suspends consistent reads from the replicas, which still have the old values.
             shard.history.beginRepair();
         }
+        // The lane now queues new calls, and calls sendOn() with its connection.
         primary.onRepairDue();
     }
 
@@ -104,7 +106,7 @@ final class KeyRepair {
         return done;
     }
 
-    /** Whether the shard will accept the deletion later: the node is no primary, or the whole cluster is down. */
+    /** Whether a retry can succeed: the node is not the primary, redirects to another node of this shard, or the whole cluster is down. */
     private boolean isTransient(String error, NodeAddress node) {
         Redirect redirect = shard.parseRedirect(error, node);
         if (redirect == null) {

@@ -149,6 +149,7 @@ public final class LostWriteTracker {
                     .forEach(replica -> replica.refresh().run());
             if (pollsWithoutProgress >= POLLS_UNTIL_ACKNOWLEDGED
                     && behind.stream().anyMatch(ReplicaRouter.ReplicaStatus::hidden)) {
+                // Sends INFO to the primary, which lists the offsets of the hidden replicas.
                 primary.requestPosition();
             }
         }

@@ -24,12 +24,12 @@ import org.jspecify.annotations.Nullable;
  * survives a failover if that position is in the new primary's lineage (its replication ID and the IDs that it descends from).
  */
 final class WriteJournal {
-    /* The journal stores only each write's keys: a few dozen bytes, and no object. The writes of a batch share a mark. A batch is removed
-     * once all promotable replicas have reported its position. If a failover cuts through a batch, the whole batch counts as lost: some of
-     * its writes may have survived, but no lost write goes unreported.
+    /* To save memory, the journal stores only each write's keys, packed into byte arrays. Consecutive writes with the same mark form a
+     * batch. A batch is removed once all promotable replicas have reached its position. If a new primary has only a part of a batch, the
+     * whole batch counts as lost, so that no lost write goes unreported.
      *
      * Of the removed batches, only the last position is kept. No failover loses them, since every replica has them. But they are lost if a
-     * server comes back with less data and becomes the primary. */
+     * server restarts with less data and becomes the primary. */
 
     private static final int INITIAL_BATCH_BYTES = 64;
     private static final int BATCH_OVERHEAD_BYTES = 96;
@@ -65,6 +65,7 @@ final class WriteJournal {
             this.invalidates |= invalidates;
         }
 
+        /** Adds the batch's keys to {@code lost}. {@code certain} is false if the writes may have survived. */
         void collectLostWrites(boolean certain, List<LostWrites.Write> lost) {
             for (int offset = 0; offset < usedBytes; ) {
                 int length = ByteBuffer.wrap(data).getInt(offset + 1);
@@ -121,7 +122,7 @@ final class WriteJournal {
         return evictOldest();
     }
 
-    /** Counts an acknowledged write without its keys. */
+    /** Counts an acknowledged write without storing its keys, as if it had been evicted at once. */
     synchronized void addWithoutKeys(PositionMark mark) {
         evictedCount++;
         if (evictedUpTo == null || mark.isAfter(evictedUpTo)) {

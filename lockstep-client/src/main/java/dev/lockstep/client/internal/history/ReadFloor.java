@@ -17,7 +17,9 @@ import org.jspecify.annotations.Nullable;
  * reads of all others. A {@code Session} is created per request, and has only the cell for all keys.
  */
 public final class ReadFloor implements CacheValidity.SessionProgress {
-    /* A cell never decreases. The last cell applies to all keys, and is raised by scripts and commands such as FLUSHDB.
+    /* Example: a session's write has offset 500. Its floor is then 500, so a replica at offset 480 must not answer its next read.
+     *
+     * A reply never lowers a cell. The last cell applies to all keys, and is raised by scripts and commands such as FLUSHDB.
      *
      * Positions of an old lineage cannot be compared with those of a new one. So after a failover, rebase() visits all cells and reports
      * what was lost. raise() does the same for its own cell, before and after replacing it. */
@@ -51,6 +53,7 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
     /** All floors of the same session. */
     final SessionFloors owner;
 
+    /** Provides the shard's current lineage, and samples of the primary's recent positions. */
     private final ShardHistory shard;
     /** The index of the cell for all keys. */
     private final int allKeysIndex;
@@ -86,6 +89,7 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
     private void raise(int bucket, PositionMark mark) {
         Cell old = rebase(bucket);
         while (old.primaryMark() != mark && (old.primaryMark() == null || mark.isAfter(old.primaryMark()))) {
+            // sharedCell is a preallocated Cell(mark, null).
             Cell raised = old.replicaPosition() == null ? mark.sharedCell : new Cell(mark, old.replicaPosition());
             if (cells.compareAndSet(bucket, old, raised)) {
                 rebase(bucket);
@@ -211,6 +215,8 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
     public PositionMark unresolvedMark(KeyBuckets keys) {
         TokenCheck check = tokenCheck.get(); // first, since a check raises the cell before it ends
         if (check != null && requiresPrimaryPosition(check)) {
+            // UNKNOWN is a mark that never has a position. It keeps reads off the replicas until the check has
+            // started.
             return check.pendingMark == null ? PositionMark.UNKNOWN : check.pendingMark;
         }
         for (int i = cellCount(keys) - 1; i >= 0; i--) {
@@ -281,7 +287,7 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
         return cells.get(keys.isAll() ? ordinal - 1 : keys.indexes[ordinal - 1]);
     }
 
-    /** Reports every position that the current lineage has lost, and resets it to the lineage's start. */
+    /** Reports every position that a failover has lost, and replaces it with the first position that the new primary reported. */
     public void rebase() {
         for (int i = 0; i <= allKeysIndex; i++) {
             rebase(i);

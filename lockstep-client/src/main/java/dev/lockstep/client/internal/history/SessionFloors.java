@@ -26,6 +26,7 @@ public final class SessionFloors {
         void onRollback(String shard, @Nullable Position seen, String history);
     }
 
+    /** The session's unanswered writes by thread. A read must not overtake a write of its own thread. */
     public final PendingWrites pendingWrites = new PendingWrites();
 
     final RollbackListener listener;
@@ -76,7 +77,10 @@ public final class SessionFloors {
         return shared;
     }
 
-    /** Returns the hash buckets of the command's keys. Parsing several keys pays off only once positions are tracked. */
+    /**
+     * Returns the hash buckets of the command's keys. The shared floors are kept per bucket, so that a write does not delay reads of
+     * unrelated keys. While positions are not tracked, a multi-key command is not parsed and counts for all buckets.
+     */
     public KeyBuckets bucketsOf(RedisCommand<?, ?, ?> command, CommandTraits traits, EncodedRequest request) {
         if (traits.singleKey()) {
             return KeyBuckets.ofFirstKey(request);

@@ -25,11 +25,15 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ShardHistory {
 
+    /** Remembers the replication IDs in session tokens that this client does not know. */
     public final UnknownHistories unknownHistories = new UnknownHistories();
 
     private final String name;
+    /** The known parent of each replication ID, and the offset at which the two diverged. */
     private final HistoryGraph graph;
+    /** The primary's recent positions (replication ID and offset) with their times, for reads with bounded staleness. */
     private final PositionSamples samples = new PositionSamples();
+
     private final Set<ReadFloor> sessionFloors =
             Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
     private volatile @Nullable Lineage lineage;
@@ -38,7 +42,8 @@ public final class ShardHistory {
 
     private volatile boolean noReplicationInfo;
 
-    // According to the topology, which may be ahead of the client's connection.
+    // The primary's address and replication ID according to the topology watcher, which may learn of a failover before
+    // the client has reconnected.
     private volatile @Nullable NodeAddress topologyPrimary;
     private volatile @Nullable String topologyHistory;
 
@@ -84,7 +89,10 @@ public final class ShardHistory {
         samples.clear();
     }
 
-    /** Flags a possible rollback for the default views, whose last reads on the former primary have no known position. */
+    /**
+     * Flags a possible rollback (loss of data already seen) for the calls without an explicit session, because the position of their last
+     * reads on the former primary is unknown.
+     */
     public void flagSharedRollback() {
         List.copyOf(sessionFloors).stream()
                 .filter(floor -> floor.owner.isShared())
@@ -134,7 +142,7 @@ public final class ShardHistory {
         }
     }
 
-    /** As {@link Lineage#reaches}; false without a lineage. */
+    /** Whether both positions are in the lineage, and {@code actual} is at or past {@code minimum}. False without a lineage. */
     boolean reaches(Position actual, Position minimum) {
         Lineage current = lineageForReads();
         return current != null && current.reaches(actual, minimum);
@@ -149,7 +157,10 @@ public final class ShardHistory {
         return reaches(one, other) ? one : other;
     }
 
-    /** Whether the position has survived. Before the first connection to a primary, the topology decides, or else a replica's lineage. */
+    /**
+     * Whether the current primary still has the data up to this position. Before the first connection to a primary, the position is
+     * compared with the topology's primary, or else with a replica's lineage.
+     */
     public HistoryGraph.Fate fate(Position seen) {
         Lineage current = lineage;
         String history = current != null ? current.history() : topologyHistory;
@@ -277,7 +288,10 @@ public final class ShardHistory {
         return floor;
     }
 
-    /** Reports a rollback because {@code importer} has lost keys of an imported slot. Any session of this shard may have seen them here. */
+    /**
+     * Reports a rollback to all sessions of this shard, because the shard {@code importer} has lost keys of a slot that migrated to it.
+     * These sessions may have read those keys before the migration.
+     */
     public void reportImportLoss(ShardHistory importer) {
         List.copyOf(sessionFloors)
                 .forEach(floor -> floor.owner.forShard(importer).reportRollback());

@@ -35,7 +35,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Attempt implements RedisCommand<Object, Object, Object> {
 
-    /** The outputs that take a reply in one step, so that an incomplete reply leaves no trace in them. */
+    /**
+     * The outputs that are filled in one step. Only these may be decoded into directly, since a partly received reply leaves nothing in
+     * them that would corrupt a retry.
+     */
     private static final Set<Class<?>> SCALAR_OUTPUTS = Set.of(
             ValueOutput.class,
             StatusOutput.class,
@@ -62,7 +65,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
     private boolean completed;
     private boolean encoded;
 
-    /** Links the attempts in the {@link Outbox}. */
+    /** The preceding attempt in the link's queue of unwritten attempts, which is a linked list. */
     @Nullable
     Attempt previous;
 
@@ -172,6 +175,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
 
     /** Gives the reply to the caller, which sees it only now. */
     public void deliver() {
+        // claim() fails if the call has already ended, for example by a timeout.
         if (call == null || !call.claim()) {
             return;
         }

@@ -29,7 +29,13 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LinkOpener {
 
-    /** A new, unused connection and what its handshake returned. */
+    /**
+     * A new, unused connection and what its handshake returned.
+     *
+     * @param connection the connection
+     * @param reachedServer the server's run ID, role and replication state, as far as it reports them
+     * @param killFilter identifies the connection in a later {@code CLIENT KILL}; null if the server reports no client ID or run ID
+     */
     public record Handshake(
             Connection connection, ReachedServer reachedServer, LinkIdentity.@Nullable KillFilter killFilter) {
 
@@ -81,12 +87,15 @@ public final class LinkOpener {
         return serverId;
     }
 
-    /** Closes, after a delay, a connection that has reached the wrong server; see {@link PollBudget#MISMATCH_LINGER_NANOS}. */
+    /**
+     * Closes a connection that has reached the wrong server, after a delay. If it were closed at once, a least-connections load balancer
+     * would pick the same server again.
+     */
     public void closeLater(Handshake handshake) {
         environment.scheduler().schedule(PollBudget.MISMATCH_LINGER_NANOS, handshake.connection()::drop);
     }
 
-    /** A link on which a node of a Redis Cluster answers reads although it is a replica. */
+    /** Opens a link for reads from a replica. In a Redis Cluster, that requires {@code READONLY}. */
     public CompletionStage<NodeLink> openForReads(
             NodeAddress address, ServerVerifier verifier, NodeLink.Handler handler) {
         if (environment.topology().slotCount() == 0) {

@@ -32,8 +32,8 @@ public final class NodeLink implements Call.QueuingLink {
      * is either among them or refused. */
 
     private static final long TIMEOUT_CHECK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
-    /* After this idle time the link reads before it writes. The JVM may have been paused while a proxy closed the connection, and a write
-     * into such a socket has an unknown outcome. */
+    /* After this idle time, the link polls its socket before writing, to notice a closed connection. A proxy may have closed it while the
+     * JVM was paused, and a command written to such a socket would have an unknown outcome. */
     private static final long IDLE_THRESHOLD_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** Decides what a link sends along with the calls, and what becomes of the replies. Runs on the link's event loop. */
@@ -64,6 +64,7 @@ public final class NodeLink implements Call.QueuingLink {
     }
 
     public final NodeAddress address;
+    /** Identifies the server process, and this connection for a {@code CLIENT KILL}. */
     public final LinkIdentity identity;
 
     /** The server as the handshake identified it. */
@@ -237,6 +238,7 @@ public final class NodeLink implements Call.QueuingLink {
             // Without replication offsets, writes that need confirmation by replicas cannot be served.
             attempts.forEach(NodeLink::refuseIfDurable);
         }
+        // Drops the calls that have ended meanwhile, for example by a timeout.
         attempts.removeIf(attempt -> attempt.call != null && !attempt.call.markSent(address));
         handler.beforeWrite(attempts, this, nowNanos);
         if (attempts.isEmpty()) {

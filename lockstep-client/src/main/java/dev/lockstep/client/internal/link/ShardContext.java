@@ -74,6 +74,7 @@ public final class ShardContext {
     public void reportIfUnexpected(NodeAddress node, ReplicationInfo info, @Nullable Role expected) {
         Lineage lineage = history.lineage();
         if (lineage == null || !lineage.history().equals(info.position().history()) || info.role() != expected) {
+            // learn() records which replication ID the node's current ID (its "history") descends from.
             topology.histories().learn(info);
             topology.reportInfo(node, info);
         }

@@ -40,7 +40,9 @@ public final class TrackedLane implements TrackingPeriod.Shard {
         /** Routes a call again that was not answered here. The caller must not hold a lock. */
         void resubmit(Call call);
 
-        /** How many times the slot has moved. */
+        /**
+         * How many times the cluster slot has changed its owner. A cached value is invalid once this count differs from that at its read.
+         */
         int slotMoveCount(int slot);
 
         /** Whether the shard owns the slot, and the slot has moved exactly this many times. */
@@ -186,6 +188,7 @@ public final class TrackedLane implements TrackingPeriod.Shard {
         shard.scheduler.schedule(shard.reconnectDelayNanos(RECONNECT_BACKOFF, failures++), this::updateLink);
     }
 
+    /** Polls the primary periodically while the link lives. Cached values are served only while these heartbeats are answered. */
     private void runHeartbeat(NodeLink target, TrackedLinkHandler linkHandler) {
         if (!target.isDead()) {
             linkHandler.requestHeartbeat(target);
@@ -218,6 +221,7 @@ public final class TrackedLane implements TrackingPeriod.Shard {
         if (wasUsable) {
             shard.requestProbe(source.address, "no answer for " + Durations.format(durationNanos));
         }
+        // The server answers on other connections, so this one is probably half-open.
         if (durationNanos > ShardContext.HALF_OPEN_AFTER_NANOS && shard.isReachable(source.address)) {
             source.close();
         }

@@ -40,10 +40,14 @@ final class TrackedLinkHandler implements NodeLink.Handler {
 
     private static final long TTL_UNKNOWN = -3;
 
+    /** Owns this link. {@code lane.primary} manages the shard's connection for ordinary commands, and knows the current primary. */
     private final TrackedLane lane;
+
     private final ShardContext shard;
     private final NearCacheRegistry nearCaches;
+    /** Records the reports, and invalidates all cached values when an invalidation may have been missed. */
     private final TrackingState tracking;
+
     private final ArrayDeque<Batch> batches = new ArrayDeque<>();
     private volatile boolean heartbeatDue;
     private boolean clusterDown;
@@ -254,6 +258,8 @@ final class TrackedLinkHandler implements NodeLink.Handler {
         CacheFillRequest fill = call.cacheFill;
         read.attempt.observedPosition = report.position();
         if (fill != null && read.isCacheable()) {
+            // Allows the near cache to store the value, and passes it the data from which it decides how long the
+            // value is valid.
             fill.grant(
                     call,
                     call.floor(shard.history),

@@ -34,6 +34,7 @@ public final class CallDispatcher {
 
     private final ClientCore core;
     private final RoutingTable routes;
+    /** The view's settings: read consistency, durability and timeout. */
     private final CallPolicy policy;
     /** Whether the codec decodes any bytes without throwing. */
     private final boolean safeCodec;
@@ -96,10 +97,10 @@ public final class CallDispatcher {
     }
 
     /**
-     * The exception with which the command fails alone; null if it may share a connection.
+     * Returns the exception for a command that must not run on a shared connection; null if the command is allowed.
      *
-     * @throws UnsupportedOperationException for a command such as MULTI or SELECT. A failed future would not stop the caller from
-     *     sending the calls after it, which would then mean something else
+     * @throws UnsupportedOperationException for a command such as MULTI or SELECT. A failed future would not stop the caller from sending
+     *     its next commands, which would then run outside the transaction or in the wrong database
      */
     public static @Nullable RuntimeException refusal(RedisCommand<?, ?, ?> command, CommandTraits traits) {
         if (traits.refusal() == null) {
@@ -133,7 +134,10 @@ public final class CallDispatcher {
         }
     }
 
-    /** Sends the command of a call that was made before the client knew of the cluster, with the time that is left. */
+    /**
+     * Dispatches a call again with its remaining timeout, after the server has turned out to be a cluster node. {@code claim()} ends the
+     * original call without completing its command. If too little time remains, the original call is left to time out.
+     */
     void dispatchInCluster(Call original) {
         Duration remaining = Duration.ofNanos(original.deadlineNanos - core.nowNanos());
         if (remaining.toNanos() > DeadlineSweeper.SWEEP_INTERVAL_NANOS && original.claim()) {

@@ -19,7 +19,8 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Delays the calls of one logical connection or batch that would otherwise overtake an earlier one. Thread-safe.
+ * Delays the calls of one logical connection or batch that would otherwise overtake an earlier one. For example, a pipeline's SET must not
+ * reach the primary before a replica has answered the preceding GET. Thread-safe.
  *
  * <p>Calls keep their order only within a lane: the replica connections, the primary connection, or a blocking connection. So a pipelined
  * call waits until the calls in another lane have completed. While {@code COMMAND INFO} determines the lane of an unknown command, later
@@ -69,6 +70,7 @@ final class CallQueue {
     /** Dispatches the command now, or queues it until it can overtake no other. */
     void add(CallDispatcher dispatcher, RedisCommand<?, ?, ?> command, EncodedRequest request, boolean pipelined) {
         CommandTraits staticTraits = CommandTraits.of(command);
+        // Non-null if the command goes to all shards of a cluster, and these are not known yet.
         CompletableFuture<?> discovery = dispatcher.pendingDiscovery(command, request);
         // Fast path: nothing is queued, and the command needs no lookup and no ordering.
         if (!busy && !pipelined && discovery == null && staticTraits.isKnown() && !staticTraits.blocks(request)) {
@@ -252,6 +254,7 @@ final class CallQueue {
             if (timeoutCall == null) {
                 dispatcher.dispatchOrFail(command, request, traits.join());
             } else if (!dispatcher.dispatchQueued(timeoutCall, traits.join(), command)) {
+                // The command has timed out, or is about to.
                 onCompleted();
             }
         }

@@ -33,8 +33,9 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The components that all views of one client share: the routing table, the timeouts and the default policy. Creates their dispatchers.
- * Threads and sockets are owned by {@code ClientRuntime}. Thread-safe.
+ * The components that all views (command interfaces with their own consistency settings) of one client share: the routing table, the
+ * timeouts and the default policy. It also creates the views' dispatchers, which turn commands into routed calls. Threads and sockets are
+ * owned by {@code ClientRuntime}. Thread-safe.
  */
 public final class ClientCore {
 
@@ -96,6 +97,7 @@ public final class ClientCore {
         return new CallDispatcher(this, callPolicy, codec);
     }
 
+    /** Creates the queue that keeps the calls of one logical connection or batch in order. */
     public CallQueue newQueue() {
         return new CallQueue(commandLookup, environment.scheduler()::execute);
     }
@@ -122,8 +124,8 @@ public final class ClientCore {
     }
 
     /**
-     * Counts this thread against {@code maxWaitingThreads}, by a call that is never sent. The future fails if the limit rejects the thread,
-     * and must be cancelled after the wait.
+     * Makes the current thread count against {@code maxWaitingThreads}. That limit sees only pending calls, so this registers a call that
+     * is never sent. The future fails if the limit rejects the thread. The caller must cancel it after the wait.
      *
      * @param shard the shard that the thread waits for; null for the owner of the slot
      */

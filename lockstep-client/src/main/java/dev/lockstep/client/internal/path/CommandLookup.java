@@ -23,10 +23,13 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Gets the flags of commands that {@link CommandTraits} does not list from {@code COMMAND INFO}, and caches them by name. Thread-safe. */
+/**
+ * Finds out whether a command that the client does not know, such as a module's, only reads or may block. It gets the flags from
+ * {@code COMMAND INFO}, and caches them by command name. Thread-safe.
+ */
 public final class CommandLookup {
 
-    /** Far more than a server with modules has. */
+    /** Limits the cache. Even a server with modules has far fewer commands. */
     private static final int MAX_NAMES = 4096;
 
     /** The flags of one command. The names of subcommands are in upper case. */
@@ -99,7 +102,10 @@ public final class CommandLookup {
                 .thenApply(flags -> flags.traits(request));
     }
 
-    /** Classifies a call that is about to be submitted to its primary. The lookup takes the same connection, so its reply comes first. */
+    /**
+     * Marks the call of an unknown command as read-only if the server says so. Must run before the call is submitted: the lookup uses the
+     * same connection, so its reply arrives before the call's.
+     */
     public void classify(Call call) {
         if (!call.traits.isKnown()) {
             flagsOf(

@@ -69,9 +69,10 @@ final class ExclusiveConnector {
     }
 
     /**
-     * Takes an idle link, or waits for a new one. An interrupt does not end the wait.
+     * Takes a link from the idle pool, or waits for a new one. An interrupt does not end the wait.
      *
-     * @param slotOfKeys -1 without a Redis Cluster. It is asked at each attempt, since a single server may turn out to be one
+     * @param slotOfKeys supplies the slot, or -1 without a Redis Cluster. Evaluated at each attempt, since a single server may turn out to
+     *     be a cluster node
      */
     static BorrowedLink acquire(ClientCore core, IntSupplier slotOfKeys, long timeoutNanos) {
         ExclusiveConnector connector = new ExclusiveConnector(core, slotOfKeys, true, timeoutNanos);
@@ -162,7 +163,10 @@ final class ExclusiveConnector {
                 });
     }
 
-    /** Fingerprints the current credentials, since a provider may change the user, or issue tokens whose connections expire with them. */
+    /**
+     * Returns a fingerprint of the current credentials; empty for a fixed password. A pooled link is reused only with the same fingerprint,
+     * since a credentials provider may change the user, or issue tokens whose expiry ends the connection.
+     */
     private CompletableFuture<String> loginId() {
         Deployment deployment = core.environment.deployment();
         return deployment.password() != null
@@ -186,6 +190,8 @@ final class ExclusiveConnector {
     }
 
     private void onConnected(LinkOpener.Handshake handshake, ShardRoute shard, int slot, String loginId) {
+        // Null if the connection has reached another server than the current primary, for example through a load
+        // balancer.
         String serverId = shard.primary.verifyServer(handshake.reachedServer());
         if (serverId == null) {
             shard.context.opener.closeLater(handshake);

@@ -147,21 +147,23 @@ public final class ExclusiveDispatcher implements Dispatcher {
     }
 
     private final ClientCore core;
+    /** Writes the calls in order. It validates a pooled link first, and replaces (rejects) the link if it is unusable. */
     private final ExclusiveWriter writer;
+
     private final int slot;
     private volatile CallPolicy policy;
     private final Queue<Entry> pending = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean closing = new AtomicBoolean();
     private volatile String closeReason = " is closed";
 
-    /** Counts missing replies, since a call may end without one. */
+    /** The number of outstanding replies. This includes replies to calls that have already timed out. */
     private final AtomicInteger unanswered = new AtomicInteger();
 
     private volatile boolean reusable = true;
     private volatile boolean watching;
     private volatile @Nullable Transaction openTransaction;
 
-    /** The command that {@link #refusal} has accepted. Confined to the thread that uses the connection. */
+    /** The last command that {@code refusal} has encoded, kept for {@code dispatch}. Confined to the thread that uses the connection. */
     private @Nullable Encoded encoded;
 
     private record Encoded(RedisCommand<?, ?, ?> command, EncodedRequest request) {}
@@ -193,6 +195,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
         return InetSocketAddress.createUnresolved(address.host(), address.port());
     }
 
+    /** Called before {@code dispatch}. Returns the exception for a command that must not be sent; null if it may be. */
     @Override
     public @Nullable RuntimeException refusal(RedisCommand<?, ?, ?> command) {
         RuntimeException refusal = refusalOf(command);
@@ -297,7 +300,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
         return openTransaction;
     }
 
-    /** A queued command has no result before its EXEC, which the application may send at any later time. */
+    /** Starts the timeouts of a transaction's commands. They start late because the application may take any time to send EXEC. */
     private void startDeadlines(Transaction transaction, long deadlineNanos) {
         for (Call queued = transaction.untimed.poll(); queued != null; queued = transaction.untimed.poll()) {
             queued.deadlineNanos = deadlineNanos;
@@ -305,7 +308,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
         }
     }
 
-    /** Tracks the connection state that the command leaves. Commands allowed on shared connections leave none, except SCRIPT DEBUG. */
+    /** Tracks WATCH, and prevents the link's reuse after a command that may leave other state on it, such as SELECT or SCRIPT DEBUG. */
     private void trackState(Call call, boolean inTransaction) {
         ProtocolKeyword type = call.command.getType();
         if (type == CommandType.WATCH) {
@@ -334,7 +337,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
         }
     }
 
-    /** Looks up unlisted commands on this connection. The lookup follows the call, since a transaction would queue it. */
+    /** Sends COMMAND INFO for unknown commands, to learn whether they write. It follows the call or EXEC, since MULTI would queue it. */
     private void classify(Entry entry, Consumer<RedisCommand<?, ?, ?>> batch) {
         List<CompletableFuture<?>> results = new ArrayList<>();
         for (Call call : entry.committedTransaction != null ? entry.committedTransaction.calls : List.of(entry.call)) {
@@ -438,7 +441,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
         }
         unanswered.decrementAndGet();
         if (error == null && entry.transaction == null && writer.isDemoted(link)) {
-            writer.close(); // a replica's reply may be old
+            writer.close(); // the pooled link's server has become a replica, so the reply may be stale
             return;
         }
         Redirect redirect = shard.context.parseRedirect(error, address);
@@ -485,6 +488,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
             journalWrites(shard, entry.committedTransaction, reply.reply().elements(), mark);
             executed.forEach(each -> policy.floors().recordWrite(each.buckets, mark, shard.history));
         } else if (call.mayHaveWritten(error)) {
+            // A SETNX or the like that changed nothing is not journaled. isBare() is true for a nil or zero reply.
             if (!call.wasSkippedAsKeyExists(reply.reply()::isBare)) {
                 shard.lostWrites.recordWrite(call, mark);
             }
@@ -493,6 +497,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
         boolean writes = executed.stream().anyMatch(Call::isWrite);
         if (hasReplicationInfo && call.isDurable() && error == null && writes) {
             pending.remove(entry); // the write is executed, so a loss of the connection must not fail it
+            // The reply is delivered only once enough replicas have the write.
             shard.expediteConfirmation();
             shard.groupCommit.awaitConfirmation(call, mark, reply::deliver, core.nowNanos());
         } else {
@@ -500,7 +505,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
         }
     }
 
-    /** Leaves out the commands that failed without writing, since a repair would delete their keys. */
+    /** Journals a transaction's writes. Skips commands that wrote nothing, since the keys of lost writes may be deleted. */
     private static void journalWrites(
             ShardRoute shard, Transaction executed, List<Recording.Element> replies, @Nullable PositionMark mark) {
         List<Call> calls = List.copyOf(executed.calls);

@@ -28,9 +28,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class ExclusiveWriter implements ExclusiveLink.Borrower {
 
-    /* An idle link may have died, or its server may have been demoted. So a probe precedes the first call. MULTI and WATCH travel with the
-     * probe, which saves a round trip. They change no data, so they count as unsent until its reply, and can be written again on a new
-     * link. All other calls wait for that reply, except a whole transaction on a link that was in use a moment ago. */
+    /* A pooled link may have died, or its server may have become a replica. So a probe (INFO replication or PING) is written before the
+     * first call:
+     * - MULTI and WATCH are written together with the probe, which saves a round trip. They change no data, so they can be written again on
+     * a new link if the probe fails.
+     * - All other calls wait for the probe's reply.
+     * - As an exception, a complete transaction does not wait if the link was used very recently. */
 
     /** A call that waits to be written. Its methods run on the event loop. */
     interface Outgoing {
@@ -105,7 +108,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
         return !closed && (!validated || link.isOpen());
     }
 
-    /** Whether the probe has found a replica, after a transaction was written behind it. */
+    /** Whether this is the pooled link, and its probe has found a replica. A transaction may already have been written to it. */
     boolean isDemoted(ExclusiveLink other) {
         return demoted && other == borrowed.link();
     }
@@ -126,6 +129,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
         }
         lingeringBytes += outgoing.call().request.length();
         if (mayLinger && lingeringBytes < MAX_LINGERING_BYTES) {
+            // onTimer() writes the buffered calls shortly afterwards, if no later call does.
             link.startTimer();
         } else {
             lingeringBytes = 0;
@@ -238,6 +242,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
         return Objects.requireNonNull(borrowed.idleSinceNanos());
     }
 
+    /** Enforces the timeout of an unanswered probe, or else writes the buffered calls. */
     @Override
     public void onTimer(ExclusiveLink target) {
         if (!validated && target == borrowed.link() && !isRejected(target) && probedAtNanos != null) {

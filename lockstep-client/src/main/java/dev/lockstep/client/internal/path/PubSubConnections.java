@@ -74,8 +74,11 @@ public final class PubSubConnections {
         final RedisURI uri;
 
         final FollowingPubSub<?, ?> connection;
+        /** Forces reconnects until the connection reaches the same server process as the shard's command connection. */
         final PubSubServerCheck serverCheck;
+
         volatile ShardRoute shard;
+        /** Collects the other shards' keyspace notifications. Null outside a cluster, and if the connection has a slot. */
         volatile @Nullable KeyspaceNotifications<?, ?> notifications;
 
         // Confined to the timer thread.
@@ -119,7 +122,8 @@ public final class PubSubConnections {
         this.deployment = deployment;
         this.scheduler = scheduler;
         this.routes = routes;
-        this.preferredShard = new AtomicInteger(Long.hashCode(scheduler.nowNanos())); // spreads the processes
+        // differs between processes, which spreads them over the shards
+        this.preferredShard = new AtomicInteger(Long.hashCode(scheduler.nowNanos()));
 
         this.client = new PubSubClient(resources, options(deployment));
         client.allowSlowHandshakes(deployment);
@@ -205,6 +209,7 @@ public final class PubSubConnections {
                 installClusterHooks(register(slot, uri, connection, shard, reachedServer), connection, codec);
                 return connection;
             }
+            // Closes after a delay, or a least-connections load balancer would pick the same wrong server again.
             scheduler.schedule(PollBudget.MISMATCH_LINGER_NANOS, () -> {
                 CompletableFuture<Void> unused = connection.closeAsync();
             });

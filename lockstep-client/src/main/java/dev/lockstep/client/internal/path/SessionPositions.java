@@ -23,10 +23,15 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Converts between a session's read floors (the lowest replication position that it may read from in each shard) and the content of a
- * session token: a map from shard label to position. Neither direction contacts a cluster shard that the session does not use.
+ * Exports and imports session tokens. A token lets a session continue in another request or process without reading older data from a
+ * replica.
  *
- * <p>A mark is a position that the primary's next INFO resolves. A history is a replication ID.
+ * <p>A session has a read floor for each shard: the lowest replication position (replication ID, or "history", and offset) that it may read
+ * from. A token holds these floors as a map from shard label to position. Neither export nor import contacts a cluster shard that the
+ * session does not use.
+ *
+ * <p>A mark is a placeholder for a position, which the primary's next INFO resolves. A lineage is a primary's replication ID with its
+ * ancestors. A rollback means that a failover has lost data that the session had seen.
  *
  * @param slotVersion the version of the slot assignment when the session began
  */
@@ -63,6 +68,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
             // Read the label before the position, so that the position includes the imported keys of all slots in the
             // label.
             String label = core.routes.label(shard);
+            // In a cluster, wait only for primaries that this session has used.
             boolean mayWait = !core.routes.isCluster() || floor.hasUsedPrimary();
             if (mayWait) {
                 awaitFloor(shard, floor);
@@ -144,6 +150,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         CompletableFuture<Void> resolved = new CompletableFuture<>();
         mark.whenResolved(() -> resolved.complete(null));
         threadLimitRejection.whenComplete((never, rejection) -> resolved.complete(null));
+        // Makes the connection send INFO without delay, which resolves the mark.
         shard.primary.trackPositionEagerly();
         core.environment.scheduler().await(resolved, timeout.toNanos());
         String limit = threadLimitRejection.isDone()
@@ -160,6 +167,8 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
     /** Raises the floors to what another session had seen. */
     public void importPositions(Map<String, Position> positionsByLabel) {
         RoutingTable routes = core.routes;
+        // Until the first primary is found (topology version 0), a single server may still turn out to be a cluster
+        // node.
         boolean mayBecomeCluster = !routes.isCluster()
                 && core.environment.topology().current().version() == 0
                 && positionsByLabel.keySet().stream().anyMatch(SlotLabels::isSlotLabel);
@@ -199,6 +208,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         // The position may come from a primary that this client does not know yet.
         boolean isUnknown = verified != null && verified.fate(position) == Fate.UNKNOWN;
         floor.raise(KeyBuckets.ALL, position);
+        // rebase() reports a rollback if the current primary lacks the position.
         floor.rebase();
         if (isUnknown && shard.primary.openAddress() != null) {
             shard.history.unknownHistories.add(position, core.nowNanos());
@@ -210,6 +220,8 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         if (substitute != null) {
             floor.raise(KeyBuckets.ALL, substitute);
         } else if (!shard.history.samples().hasReached(position, verified)) {
+            // The primary is not known to have reached the position, so the token may be forged. Validate it at the
+            // first use of the shard.
             floor.deferTokenCheck(isUnknown, core.nowNanos());
         }
     }

@@ -75,6 +75,7 @@ public final class BlockingLane implements CallDestination {
             router.forwardToSlotOwner(call);
             return;
         }
+        // Null while the shard has no primary that accepts calls.
         NodeAddress address = primary.openAddress();
         if (address == null) {
             retry(call);
@@ -93,7 +94,8 @@ public final class BlockingLane implements CallDestination {
     }
 
     /**
-     * Validates an idle link first. The handler closes it if it does not reply; the other idle links are older, and are then closed too.
+     * Sends the call once the idle link has answered a PING. Without a reply, the handler closes the link. All other pooled links are then
+     * closed too, since they have been idle for even longer.
      */
     private void sendAfterPing(Call call, NodeLink link) {
         Attempt.Callback ping = new Attempt.Callback() {
@@ -281,6 +283,7 @@ public final class BlockingLane implements CallDestination {
             synchronized (BlockingLane.this) {
                 links.remove(link);
             }
+            // Sorts the calls into those that are safe to retry and those that must fail because they may have run.
             RecoveredCalls recovered = RecoveredCalls.of(unanswered, shard);
             if (recovered.needsFence()) {
                 primary.fence(link.identity);

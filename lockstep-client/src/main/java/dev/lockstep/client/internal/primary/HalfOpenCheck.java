@@ -102,6 +102,7 @@ final class HalfOpenCheck {
         });
     }
 
+    /** Whether the probe has reached the link's primary, judged by run ID or replication ID ("history"). */
     private static boolean isSameServer(NodeLink link, ReachedServer server) {
         return server.isPrimary()
                 && server.matches(

@@ -47,7 +47,10 @@ record LaneDecision(State next, Action action) {
         REPAIRED,
         /** No reply has arrived within the socket timeout. */
         SILENCE,
-        /** The link has been unresponsive for seconds, although the server answers elsewhere or slots wait to leave the shard. */
+        /**
+         * The link has been unresponsive for seconds, and either the server answers on other connections, or a slot migration waits for the
+         * link's replies.
+         */
         LONG_SILENCE,
         /** An unresponsive link has replied. */
         REPLY,

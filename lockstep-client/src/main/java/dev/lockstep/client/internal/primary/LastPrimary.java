@@ -149,16 +149,19 @@ final class LastPrimary {
             @Nullable ReplicationInfo sameServerInfo,
             @Nullable Position finalPosition) {
 
-        /** Resolves the marks, and keeps later reads from going back behind what the lost links have returned. */
+        /** Resolves the marks, and ensures that replicas do not serve older data than the lost links have returned. */
         void applyTo(ShardHistory history, @Nullable ReplicationInfo initialInfo, PositionMark currentMark) {
             if (initialInfo == null) {
                 history.onNoReplicationInfo();
             }
             boolean marksMayBeTooLow = resolveMarks(initialInfo, currentMark);
             if (marksMayBeTooLow) {
+                // The failover may have lost data that those reads saw, so flag a possible rollback for calls without
+                // an explicit session.
                 history.flagSharedRollback();
             }
-            // A demoted primary may have answered the last reads as a replica, with the next primary's writes.
+            // A demoted primary may have answered the last reads as a replica, and so with the next primary's writes.
+            // Replicas must therefore reach the new primary's current position before they serve consistent reads.
             if (marksMayBeTooLow || finalPosition != null) {
                 history.raiseReplicaFloor(currentMark);
             }

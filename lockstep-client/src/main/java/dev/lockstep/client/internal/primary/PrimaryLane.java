@@ -36,12 +36,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends calls to a shard's primary over one shared link (connection), reconnects after a failover, and holds (queues) calls meanwhile.
- * Calls keep their order, even when held or retried. Thread-safe.
+ * Sends calls in order to a shard's primary over one shared link (connection), and holds (queues) them during a failover. Thread-safe.
  *
- * <p>{@link LaneDecision} is the state machine, and {@link LossOutcome} decides what happens to the calls on a lost link. A mark is a
- * placeholder for the primary's replication position, resolved by the next INFO. To fence a connection is to kill it on the server, so that
- * its unanswered writes cannot run late.
+ * <p>States: CONNECTING, PREPARING (reports lost writes), REPAIRING (deletes their keys), OPEN, then SILENT (unresponsive) or RETIRING
+ * (closing); see {@code LaneDecision}. A mark is a placeholder for a replication position, resolved by the next INFO. To fence a connection
+ * is to kill it on the server, so that its unanswered writes cannot run late. {@code owner} is the shard's router.
  */
 public final class PrimaryLane {
 
@@ -64,12 +63,14 @@ public final class PrimaryLane {
     private volatile String connectError = "";
     private volatile boolean isolated;
 
+    /** Keeps the unresolved marks of lost links until the next link can resolve them. */
     private final LastPrimary lastPrimary = new LastPrimary();
+
     private final PrimaryOpener opener;
 
     private final ProxyRefusals proxyRefusals = new ProxyRefusals();
 
-    /** Calls that the present link's server has refused. They go before the link's other calls when the link ends. */
+    /** Calls that the link's server has refused without executing them. They are retried before all other calls. */
     @GuardedBy("this")
     private final List<Call> refusedCalls = new ArrayList<>();
 
@@ -252,12 +253,12 @@ public final class PrimaryLane {
         slotDrainCount += delta;
     }
 
-    /** Takes these held calls out, in order. Null while there is a link, from which earlier calls may still come back. */
+    /** Removes the matching held calls, in order. Null while there is a link, whose earlier calls may still need a retry. */
     public synchronized @Nullable List<Call> removeHeldIfDisconnected(Predicate<Call> filter) {
         return link == null ? heldCalls.remove(filter) : null;
     }
 
-    /** Takes these held calls out. Only for calls that have no order to keep. */
+    /** Removes the matching held calls. Only for calls that may be reordered. */
     public synchronized List<Call> removeHeld(Predicate<Call> filter) {
         return heldCalls.remove(filter);
     }
@@ -278,7 +279,6 @@ public final class PrimaryLane {
         withOpenLink(PrimaryLinkHandler::requestPosition);
     }
 
-    /** Makes the link send a PING. */
     public void ping() {
         withOpenLink(PrimaryLinkHandler::ping);
     }
@@ -321,7 +321,6 @@ public final class PrimaryLane {
         }
         if (lastPrimary.wasDemoted(node.info())) {
             requestPosition(); // so that an idle link notices the demotion before its next write
-            // uncertain
         }
     }
 
@@ -480,6 +479,7 @@ public final class PrimaryLane {
                 .whenComplete((newLink, failure) -> onOpened(connectNumber, address, newHandler, newLink, failure));
     }
 
+    /** Fails the held retries of writes, because the connection that carried their first attempt could not be fenced. */
     private void failRepeatedWrites() {
         List<Call> unsafe;
         synchronized (this) {
@@ -575,7 +575,7 @@ public final class PrimaryLane {
         }
     }
 
-    /** Closes a lane that has never had a link, and passes its calls on before any later one. */
+    /** Closes a lane that has never had a link, and forwards its calls under the lock, so that no later call overtakes them. */
     public synchronized void handOver() {
         close(true);
     }

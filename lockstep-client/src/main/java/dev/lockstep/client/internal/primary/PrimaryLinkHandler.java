@@ -32,17 +32,16 @@ import org.slf4j.LoggerFactory;
  * <p>Confined to the link's event loop, except for the methods that request positions and for {@link #resolveAllMarks}.
  */
 final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
-    /* One INFO costs the server as much as ten GETs, so not every batch gets one. A batch gets an INFO:
+    /* One INFO costs the server as much as ten GETs, so not every batch gets one. If a call needs its position (for replica reads,
+     * durability or the detection of lost writes), a batch gets an INFO:
+     * - after 1 ms and 32 commands, so that a crash leaves at most a millisecond of a busy session without positions;
+     * - after 4 ms, however few the commands;
+     * - always with a script, if sessions may read from replicas: a crash before its position is known would stop all their reads;
+     * - always while sessions read from replicas ("eager" tracking), since they need the positions at once.
+     * If no further batch comes, a timer sends the INFO within 5 ms. A timer of 1 ms would slow a single caller by a tenth.
      *
-     *   - after 1 ms and 32 commands, so that a crash hides at most a millisecond of a busy session;
-     *   - after 4 ms, however few the commands;
-     *   - always with a script, if sessions may read from replicas: a crash before its position is known would stop all their reads;
-     *   - always while sessions read from replicas, since they need the positions at once.
-     *
-     * If no further batch comes, the INFO follows alone within 5 ms. A timer of 1 ms would cost a single caller a tenth of its speed.
-     *
-     * All this only while a call needs its position (Call.needsPosition). After other calls, an INFO follows within 500 ms. An endpoint
-     * without a history gets none, and each of its marks only has the time of the reply. */
+     * If no call needs its position, an INFO follows within 500 ms. An endpoint without a replication ID gets no such INFO, and its marks
+     * record only the time of the reply. */
 
     private static final Logger log = LoggerFactory.getLogger(PrimaryLinkHandler.class);
     private static final long BUSY_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
@@ -53,10 +52,18 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
     private static final long PONG_VALIDITY_NANOS = TimeUnit.SECONDS.toNanos(2);
     private static final long EAGER_PERIOD_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
+    /** Owns this link. It queues calls and reconnects when the primary is unavailable. */
     private final PrimaryLane lane;
+
     private final ShardContext shard;
+    /** The shard's router, which completes calls and follows redirects. */
     private final PrimaryLaneOwner owner;
+    /**
+     * Determines the replication ID for each {@code WitnessCommand}, a command that returns this ID with its result. It delays such a reply
+     * until the next INFO if the last INFO is too old.
+     */
     private final HistoryCheck historyCheck;
+
     private final HalfOpenCheck halfOpenCheck;
 
     /** The marks whose INFO is on its way. */
@@ -207,6 +214,8 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
             if (call == null) {
                 continue;
             }
+            // Three kinds of calls need an INFO at once: writes that wait for replicas, calls that may touch any key
+            // (scripts), and commands that return the replication ID.
             infoRequested |= initialInfo != null
                     && (call.isDurable()
                             || call.raisesAllFloors()
@@ -333,7 +342,8 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
         call.markUnsent();
         PositionMark mark = attempt.mark;
         if (redirect.kind() == Redirect.Kind.ASK && mark != null) {
-            // The key has left this shard. A replica that still has it must not answer the session.
+            // The key has migrated. Raise the lowest position that the session may read from, so that a lagging
+            // replica that still has the key does not answer.
             call.floor(shard.history).raise(call.buckets, mark);
         }
         owner.onRedirect(call, redirect);
@@ -366,12 +376,12 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
     }
 
     /**
-     * Where a demoted node ended as a primary; null if its report does not show that.
+     * Returns the position that a demoted node had when it stopped being a primary; null if its INFO does not show that.
      *
-     * <p>Until the node follows another primary, it reports that position itself. After a partial resynchronisation, it reports its own
-     * history as the parent. After a full one, the position is gone.
+     * <p>Until the node replicates from another primary, that is its current position. After a partial resynchronisation, it is the node's
+     * previous replication ID and offset. After a full resynchronisation, the position is gone.
      *
-     * @param last the node's last position as a primary
+     * @param last the node's last known position as a primary
      */
     static @Nullable Position finalPositionAsPrimary(@Nullable Position last, ReplicationInfo info) {
         if (last == null || info.role() != Role.REPLICA) {

@@ -34,7 +34,9 @@ final class PrimaryOpener {
 
     private final ShardContext shard;
     private final ConnectionFence fence;
+    /** Remembers the previous primary, and assigns the IDs by which the client tells servers apart. */
     private final LastPrimary lastPrimary;
+
     private final Runnable onFenceFailed;
 
     /** The run ID, or else the history, of the primary that the topology named last. */
@@ -107,7 +109,7 @@ final class PrimaryOpener {
         return same;
     }
 
-    /** Whether the server claims to be a primary, at a position whose relation to the current primary's history is known. */
+    /** Whether the server claims to be a primary, although its replication ID is the current primary's or an ancestor of it. */
     private boolean isFormerPrimary(ReachedServer server) {
         ReplicationInfo info = server.standing().info();
         return info != null && server.isPrimary() && shard.history.fate(info.position()) != HistoryGraph.Fate.UNKNOWN;

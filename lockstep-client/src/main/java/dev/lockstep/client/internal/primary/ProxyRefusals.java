@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ProxyRefusals {
 
-    /** Beyond this, hardly any backend is left, and all calls are queued. */
+    /** If more keys than this are blocked, probably most backends are down, and all calls are queued. */
     private static final int MAX_BLOCKED_KEYS = 1024;
 
     private static final int KEYS_PER_PROBE = 16;
@@ -38,7 +38,7 @@ final class ProxyRefusals {
     private int probeCursor;
 
     private volatile @Nullable String error;
-    /** Whether a server has answered since the first of the waiting calls was refused. */
+    /** Whether any backend has answered since the first of the waiting calls was refused. */
     private volatile boolean backendReplied;
 
     void add(Call refused, String proxyError) {
@@ -69,7 +69,7 @@ final class ProxyRefusals {
         allKeysBlocked |= keys.isEmpty() || blockedKeys.size() > MAX_BLOCKED_KEYS;
     }
 
-    /** Notes that a server has answered for these keys. */
+    /** Records that a backend has answered a command. Keyless commands do not count, since the proxy may answer them itself. */
     void onBackendReply(Supplier<List<ByteBuffer>> keys) {
         if (error != null && !keys.get().isEmpty()) {
             backendReplied = true;

@@ -33,7 +33,9 @@ final class ReplicaAckRequester implements NodeLink.Handler, Attempt.Callback {
     private static final int WAIT_MILLIS = 100;
 
     private final ShardContext shard;
+    /** The shard's connection for ordinary commands. It determines which server is the primary. */
     private final PrimaryLane primary;
+
     private final Consumer<@Nullable ReplicationInfo> onRoundCompleted;
 
     private @Nullable NodeLink link;
@@ -68,6 +70,8 @@ final class ReplicaAckRequester implements NodeLink.Handler, Attempt.Callback {
         }
         Object round = new Object();
         scheduledRound = round;
+        // The first rounds start at once, and later ones back off. If PUBLISH or WAIT is refused, fast rounds are
+        // useless, so the longest backoff applies. After a failed connect, the reconnect delay applies instead.
         long backoffNanos =
                 rounds < IMMEDIATE_ROUNDS ? 0 : shard.pollDelayNanos(ROUND_BACKOFF, rounds - IMMEDIATE_ROUNDS);
         long minDelayNanos = commandsRefused ? ROUND_BACKOFF.delayNanos(Integer.MAX_VALUE) : 0;

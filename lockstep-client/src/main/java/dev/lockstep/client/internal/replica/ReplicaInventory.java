@@ -142,6 +142,7 @@ final class ReplicaInventory {
         return statuses;
     }
 
+    /** Whether the node is unreachable, reports no position, or has a replication ID that is unrelated to the primary's. */
     private static boolean isHidden(Node node, @Nullable Lineage lineage) {
         Position position = node.position();
         return !node.reachable()
@@ -153,6 +154,8 @@ final class ReplicaInventory {
             NodeAddress address, AttachedReplica line, @Nullable Node node, boolean offsetsValid) {
         boolean alive = line.online() && line.lagSeconds() <= MAX_LIVE_LAG_SECONDS;
         String problem = node == null || alive || node.info() == null ? null : node.problem();
+        // The arguments: address, whether it may be promoted, offset (-1 if unknown), problem, the action that
+        // refreshes the offset, and whether it is hidden.
         return new ReplicaStatus(
                 address,
                 shard.isStandalone() || (node != null && node.promotable()),

@@ -41,8 +41,11 @@ final class ReplicaLane {
     final NodeAddress address;
 
     private final ShardContext shard;
+    /** Chooses among the shard's replicas for each read. */
     private final ReplicaRouter router;
+    /** The same as {@code link}, but null while that is unresponsive or being closed. */
     private volatile @Nullable NodeLink usableLink;
+
     private volatile @Nullable ReplicaLinkHandler handler;
     private volatile boolean lastReplyStale;
     private volatile @Nullable Position stalledPosition;
@@ -190,6 +193,7 @@ final class ReplicaLane {
         pollsWithoutProgress = position == null || position.equals(lastPosition) ? pollsWithoutProgress + 1 : 0;
         lastPosition = position;
         pollPending.set(false);
+        // Lets the shard confirm the writes that wait for this replica.
         router.owner.onReplicasChanged();
     }
 
@@ -208,7 +212,8 @@ final class ReplicaLane {
             currentLink.send(InternalCommands.text(CommandType.INFO, "server"), reply -> {
                 @Nullable Object text = reply.getOutput().get();
                 zone = text == null ? null : new InfoText(text.toString()).field("availability_zone");
-                // A pause only ever adds time, so the estimate falls at once and rises slowly.
+                // Pauses can only make a sample too high. So a lower sample is adopted at once, and a higher one at
+                // most doubles the estimate.
                 long sampleNanos = shard.scheduler.nowNanos() - reply.sentAtNanos;
                 long previousNanos = roundTripNanos;
                 roundTripNanos =
@@ -313,6 +318,7 @@ final class ReplicaLane {
             shard.requestProbe(address, "no answer for " + Durations.format(durationNanos));
             publishAvailability(source, false);
         }
+        // The server answers on other connections, so this one is probably half-open.
         if (durationNanos > ShardContext.HALF_OPEN_AFTER_NANOS && shard.isReachable(address)) {
             source.close();
         }

@@ -46,8 +46,11 @@ final class ReplicaLinkHandler implements NodeLink.Handler, Attempt.Callback {
         Attempt leadingInfo;
     }
 
+    /** Owns this link, and tracks whether the replica is usable. */
     private final ReplicaLane lane;
+    /** Chooses another node for a read that this replica cannot answer. */
     private final ReplicaRouter router;
+
     private final ShardContext shard;
     private final ArrayDeque<Batch> batches = new ArrayDeque<>();
     private volatile @Nullable ReplicationInfo latestInfo;
@@ -162,6 +165,8 @@ final class ReplicaLinkHandler implements NodeLink.Handler, Attempt.Callback {
                 shard.counters.staleRepliesDiscarded.increment();
                 router.retry(call);
             } else if (call.slot >= 0 && (attempt.mayIndicateMissingKey() || router.mayConcealMigratedKeys(call))) {
+                // In a cluster, an empty reply or the result of a multi-key command may be due to a key that has
+                // migrated.
                 ruleOutMigration(attempt, call, batch.lowerBound);
             } else {
                 deliver(attempt, call);

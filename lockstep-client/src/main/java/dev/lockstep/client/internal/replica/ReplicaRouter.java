@@ -60,12 +60,18 @@ public final class ReplicaRouter {
     final Owner owner;
     private final ShardContext shard;
     private final PrimaryLane primary;
+    /** Polls the primary's position while reads with bounded staleness arrive. */
     private final PositionSampler sampler;
+    /** Moves reads that wait for an unavailable primary to a replica, once one is fresh enough. */
     private final ReadRerouter rerouter;
+
     final ReplicaPreference preference;
     private volatile boolean matchesPreference;
+    /** Makes replicas that the client cannot reach ("hidden" replicas) report their offsets to the primary at once. */
     private final ReplicaAckRequester ackRequester;
+    /** Merges the topology's replicas with those listed in the primary's INFO. */
     private final ReplicaInventory inventory;
+
     private final AtomicInteger roundRobin = new AtomicInteger();
     private volatile List<ReplicaLane> lanes = List.of();
     /** The replicas that reads try first; empty if the preference selects none or all. */
@@ -258,7 +264,10 @@ public final class ReplicaRouter {
         return !isPrimaryOpen() && (target == null || !shard.isReachablePrimary(target));
     }
 
-    /** Finds a node for a read that it {@link #accepts}. */
+    /**
+     * Routes a read that {@code accepts} has allowed. Its freshness level is ANY (any replica will do), BOUNDED (the replica may lag by a
+     * given time) or SESSION (the replica must have all that the session has seen).
+     */
     public void submit(Call call) {
         Freshness freshness = call.policy.freshness();
         if (freshness.prefersPrimary() && isPrimaryOpen()) {
@@ -318,6 +327,7 @@ public final class ReplicaRouter {
         return null;
     }
 
+    /** A position that includes every write older than the read's staleness bound; null if no sample of the primary is recent enough. */
     private @Nullable Position positionForStalenessBound(Call call) {
         return shard.history
                 .samples()
@@ -365,6 +375,7 @@ public final class ReplicaRouter {
             readFromPrimary(call); // the primary has not reported this position, and never will
             return;
         }
+        // Makes the primary's connection send INFO without delay, which resolves the mark.
         primary.trackPositionEagerly();
         if (call.policy.waitForReplica() && isPrimaryOpen()) {
             mark.whenResolved(() -> {

@@ -52,13 +52,13 @@ public final class RoutingTable {
     private static final Backoff REDIRECT_BACKOFF = new Backoff(5, 50, TimeUnit.MILLISECONDS);
 
     public final NearCacheRegistry nearCaches = new NearCacheRegistry();
-    /** Completes when the first shards are known, or when calls to all shards should stop waiting for that. */
+    /** Completes when the first shards are known, or after a timeout. Commands that go to every shard wait for it. */
     public final CompletableFuture<Boolean> discovery = new CompletableFuture<>();
 
     /** Runs whenever a shard has a new connection to its primary. */
     public volatile Runnable onNewPrimary = () -> {};
 
-    /** Takes the calls that were made for a single server, which has turned out to be a cluster. */
+    /** Dispatches calls again that were made before the single server turned out to be a cluster node. */
     final Consumer<Call> dispatchInCluster;
 
     final ScanCursors scanCursors = new ScanCursors();
@@ -72,13 +72,17 @@ public final class RoutingTable {
     private final Limits limits;
     private final LinkOpener opener;
     private final Scheduler scheduler;
+    /** Tracks the threads that have read a slot's entry, but have not yet submitted their call to it. */
     private final DispatchBarrier barrier = new DispatchBarrier();
+
     private volatile AtomicReferenceArray<@Nullable CallDestination> owners = new AtomicReferenceArray<>(0);
     /** The owner of each slot according to the topology. */
     private volatile AtomicReferenceArray<@Nullable ShardRoute> topologyOwners = new AtomicReferenceArray<>(0);
 
     private final Set<SlotHandoff> handoffs = ConcurrentHashMap.newKeySet();
+    /** Counts changes of shards and slot owners, which invalidate the cached {@code labels}. */
     private final AtomicInteger changeCount = new AtomicInteger();
+
     private final AtomicInteger slotVersion = new AtomicInteger();
     private volatile AtomicIntegerArray slotMoveCounts = new AtomicIntegerArray(0);
     private final AtomicInteger roundRobin = new AtomicInteger();
@@ -200,12 +204,10 @@ public final class RoutingTable {
         }
     }
 
-    /** Hands over the calls of one caller, in order. Only for calls without a cluster. */
     public void submitAll(List<Call> calls) {
         singleShard().submitAll(calls);
     }
 
-    /** Where calls to a slot go now. */
     public CallDestination destination(int slot) {
         CallDestination entry = owners.get(slot);
         if (entry == null) {
@@ -272,8 +274,8 @@ public final class RoutingTable {
     }
 
     /**
-     * The shard's name in a token. Every process knows a Sentinel group by the same name. In a Redis Cluster, the label is a hash of
-     * the slots that the shard owns now, as far as this client knows.
+     * The shard's key in a session token (a map of replication positions that processes exchange): its name, or in a Redis Cluster a hash
+     * of the slots that it owns now, as far as this client knows.
      */
     public String label(ShardRoute shard) {
         return isCluster() ? labels().getOrDefault(shard, "") : shard.name();
@@ -395,7 +397,7 @@ public final class RoutingTable {
         }
     }
 
-    /** Reports a rollback to the sessions of every shard, because the importer's new primary lacks keys of its last imported slot. */
+    /** Notifies all sessions of a rollback (lost data): the importer's new primary lacks keys of the slot that last migrated to it. */
     void reportImportLoss(ShardRoute importer) {
         registeredShards().forEach(shard -> shard.history.reportImportLoss(importer.history));
     }
@@ -404,7 +406,7 @@ public final class RoutingTable {
         return List.copyOf(byName.values());
     }
 
-    /** Takes a redirect that a node of {@code from} has sent on an exclusive connection, whose calls are never repeated. */
+    /** Updates the table after a redirect on an exclusive (single-caller) connection. The call itself is not retried. */
     public void onExclusiveRedirect(int slot, Redirect redirect, ShardRoute from) {
         NodeAddress node = redirect.node();
         from.requestPrimaryProbe(redirect.text());
@@ -414,7 +416,7 @@ public final class RoutingTable {
         }
     }
 
-    /** Drains the former owner's calls, after the handoffs have replaced their slots' entries. */
+    /** Starts the wait until no call of these slots is in flight to their former owner. The handoffs may then release their calls. */
     private void startDrain(ShardRoute from, Map<Integer, SlotHandoff> created) {
         created.keySet().forEach(slotMoveCounts::incrementAndGet); // before any handoff can release its calls
         drainAfterBarrier(barrier.startWait(), new SlotDrain(from, created));

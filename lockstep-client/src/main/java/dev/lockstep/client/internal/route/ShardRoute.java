@@ -54,11 +54,18 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     private static final Logger log = LoggerFactory.getLogger(ShardRoute.class);
 
     public final ShardContext context;
+    /**
+     * The primary's replication ID with its ancestors (the lineage), and the replica floor: the position that any replica must reach before
+     * it serves consistent reads.
+     */
     public final ShardHistory history;
+
     public final PrimaryLane primary;
     final TrackedLane tracked;
     public final BlockingLane blocking;
+    /** Delays the replies of durable writes until enough replicas have them. */
     public final GroupCommit groupCommit;
+    /** Journals writes to detect their loss in a failover, and repairs a loss by deleting the keys if the policy says so. */
     public final LostWriteTracker lostWrites;
 
     public final IdlePool<ExclusiveLink> idleExclusives = new IdlePool<>(ExclusiveLink::close);
@@ -76,7 +83,9 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     volatile long configEpoch;
 
     private final RoutingTable routes;
+    /** Checks with the other shards that a key missing on a replica has not migrated. */
     private final SlotOwnershipCheck ownership;
+
     final ReplicaRouter replicas;
 
     /** The servers that a REPLICAOF has reached. The log names each once. */
@@ -107,8 +116,10 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         CommandTraits traits = call.traits;
         call.setDestination(this);
         if (traits.access() == CommandTraits.Access.SCAN) {
+            // A cursor is valid only on the server process that issued it.
             routes.scanCursors.bindToServer(call, name());
         } else if (call.command.getType() == CommandType.SCRIPT) {
+            // SCRIPT LOAD is not replicated, so the client remembers the script and loads it into each new primary.
             routes.scripts.recordIfLoad(call);
         }
         if (traits.blocks(call.request)) {
@@ -129,6 +140,8 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         if (floor.hasUncheckedToken() && primary.openAddress() != null) {
             floor.checkToken(primary::currentMark);
         }
+        // A read must not overtake its own thread's unanswered write, and so follows it to the primary. A near cache's
+        // read (cacheFill) prefers the CLIENT TRACKING connection.
         if (call.followsPendingWrite()) {
             replicas.submitToPrimary(call);
         } else if (call.cacheFill != null && tracked.send(call)) {
@@ -180,6 +193,8 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     @Override
     public void completeCall(Attempt attempt, Call call) {
         ReadFloor floor = call.floor(history);
+        // A reply from the primary lane has a mark. A reply from a replica or the tracked lane has an observed
+        // position.
         PositionMark mark = attempt.mark;
         Position observedPosition = attempt.observedPosition;
         if (mark != null && call.fellBackToPrimary) {

@@ -25,7 +25,7 @@ final class SlotOwnershipCheck {
 
     private static final long LINK_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
-    /** The pause between rounds, for each shard, since the number and the size of the replies grow with the cluster. */
+    /** Multiplied by the number of shards, this gives the pause between rounds. A larger cluster has more and longer replies. */
     private static final long PAUSE_PER_SHARD_NANOS = TimeUnit.MILLISECONDS.toNanos(3);
 
     private record Waiter(int slot, Consumer<Boolean> onResult) {}
@@ -116,6 +116,7 @@ final class SlotOwnershipCheck {
 
         void start() {
             for (ShardRoute shard : shards) {
+                // stableLink() is the connection to that primary; null unless it currently accepts calls.
                 NodeLink link = shard == ownShard ? null : shard.primary.stableLink();
                 if (link != null) {
                     links.put(shard, link);

@@ -17,18 +17,18 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Enforces {@code maxWaitingThreads}: of the threads that wait for an unavailable shard, the first keep their calls, and the calls of the
- * others fail. Confined to the timer thread.
+ * Enforces {@code maxWaitingThreads}, so that an unavailable shard cannot block all of an application's threads. The threads that have
+ * waited longest keep waiting, and the calls of the others fail. Confined to the timer thread.
  *
- * <p>It inspects the open calls instead of admitting new ones, because a frozen primary takes calls before anybody knows that it is frozen.
- * Asynchronous calls count too, because frameworks block on their futures where the client cannot see it.
+ * <p>It inspects the pending calls periodically instead of checking each new call, because calls are sent to a frozen primary before the
+ * client knows that it is frozen. Asynchronous calls count too, because frameworks block on their futures where the client cannot see it.
  */
 public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
 
     /** A slow command, a reconnection, a slot move or a switchover stalls calls for less than this. */
     private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** How long a held read gets to be rerouted to a replica before it counts. */
+    /** A read that is held (queued for lack of a primary) counts only after this time, in which it may be rerouted to a replica. */
     private static final long REROUTE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /** Spaces the inspections out while tens of thousands of asynchronous calls are held. */
@@ -106,6 +106,8 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
         }
         ShardRoute shard = destination instanceof ShardRoute route ? route : routes.owner(call.slot);
         boolean noPrimary = shard != null && shard.primary.openAddress() == null;
+        // The cluster does not serve the slot if it has no owner, or if the call was redirected and is not just
+        // waiting for replicas.
         boolean unserved = shard == null || (call.redirects > 0 && !call.isConfirming());
         if ((!noPrimary && !unserved) || mayBeServedByReplica(call, shard, nowNanos)) {
             return null;

@@ -10,9 +10,17 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** The loop of one actor (a thread of a drill's workload): calls the client at a fixed rate and records each outcome. */
+/**
+ * The loop of one actor: a workload thread of a drill (a fault-injection test). It calls the Redis client under test at a fixed rate, and
+ * records each call so that consistency can be checked afterwards.
+ */
 final class ActorLoop implements Runnable {
-    /** The call counters that all actors of a client share. */
+    /**
+     * The call counters that all actors of a client share.
+     *
+     * @param unconfirmed writes that were executed, but that too few replicas confirmed in time; also counted as failed
+     * @param bySlot the number of calls for each hash slot
+     */
     record Counters(LongAdder ok, LongAdder failed, LongAdder unconfirmed, Map<Integer, Long> bySlot) {
         Counters() {
             this(new LongAdder(), new LongAdder(), new LongAdder(), new ConcurrentHashMap<>());
@@ -73,8 +81,10 @@ final class ActorLoop implements Runnable {
     }
 
     /**
-     * Makes and records one call, and returns the session for the next call. If the workload requests a hand-over, the session is first
-     * replaced by a new one that is created from its session token, as when a request moves to another process.
+     * Makes and records one call, and returns the session (the scope of read-your-writes) for the next call.
+     *
+     * <p>The workload may request a <em>hand-over</em>, which simulates a request that moves to another process. The session is then
+     * exported as a token, and the call runs in a new session created from that token.
      */
     private ClientAdapter.Session call(ClientAdapter.Session session, Workload.PlannedCall next) {
         long startNanos = nanoClock.getAsLong();

@@ -12,10 +12,12 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Checks, in the calls that a drill has recorded, that INCR and RPUSH take effect at most once.
+ * Checks, in the calls that a drill (a fault-injection test) has recorded, that INCR and RPUSH take effect at most once.
  *
- * <p>Each list element is pushed once, so a duplicate in the final list is a violation. Each counter has a single caller, so an INCR reply
- * may exceed the highest earlier reply only by one, plus one for each call with an unknown outcome that is not yet accounted for.
+ * <p>Each list element is pushed once, so a duplicate in the final list is a violation.
+ *
+ * <p>Each counter has a single caller, so only calls with an unknown outcome can explain a jump in its value. For example, if INCR returned
+ * 5 and the next INCR timed out, the third may return 6 or 7. A reply of 8 is a violation.
  */
 final class AppliedTwiceChecker implements Checker {
 
@@ -95,7 +97,10 @@ final class AppliedTwiceChecker implements Checker {
                     violations);
         }
 
-        /** Attributes a counter's surplus to calls with an unknown outcome. Any remaining surplus was applied twice. */
+        /**
+         * Checks the surplus: the amount by which the value exceeds the highest value seen so far. Each call with an unknown outcome can
+         * explain a surplus of 1. Any remainder means that an INCR was applied twice.
+         */
         private void checkSurplus(long value, long atNanos, String observation, List<Violation> violations) {
             long surplus = value - highestValue;
             if (surplus <= 0) {

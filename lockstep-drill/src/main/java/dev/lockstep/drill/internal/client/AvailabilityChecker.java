@@ -40,7 +40,10 @@ final class AvailabilityChecker {
 
     private AvailabilityChecker() {}
 
-    /** Returns no finding if no read could be judged. */
+    /**
+     * Evaluates the reads recorded during each outage (a period in which a shard had no reachable primary). Returns one finding with all
+     * violations, or an empty list if no read could be evaluated.
+     */
     static List<Finding> check(List<ProbedOutage> outages, List<FaultWindow> faults) {
         long checkedCount = 0;
         List<Violation> violations = new ArrayList<>();
@@ -74,6 +77,8 @@ final class AvailabilityChecker {
     private static long undisturbedUntilNanos(ProbedOutage outage, List<FaultWindow> faults) {
         long endNanos = Long.MAX_VALUE;
         for (FaultWindow fault : faults) {
+            // settledNanos() is when the deployment had recovered, so this skips faults that were over before the
+            // outage.
             if (fault.settledNanos() >= outage.fromNanos() && !HARMLESS_FAULTS.contains(fault.kind())) {
                 boolean isCause = OUTAGE_FAULTS.contains(fault.kind())
                         && fault.shard() == outage.shard()

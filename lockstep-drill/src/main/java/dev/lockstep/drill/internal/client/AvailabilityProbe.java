@@ -220,12 +220,17 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
 
         void start() {
             fromNanos = servers.nowNanos();
+            // Start three writes that block on the missing primary. They must not hold up the reads of the same
+            // client.
             RedisCommands<String, String> shared = client.session().sync();
             spawn(() -> shared.del(prefix + "deleted"));
             spawn(() ->
                     shared.eval("return redis.call('INCR', KEYS[1])", ScriptOutputType.INTEGER, prefix + "counter"));
             spawn(() -> shared.blpop(0.01, prefix + "queue"));
             spawn(this::checkReplicas);
+            // Read an existing and a missing key through three views (command APIs with a read policy). replica()
+            // prefers replicas, and session() uses any node that is fresh enough for the session. any() accepts stale
+            // data.
             Map.of(
                             "replica()",
                             client.replica(),
@@ -240,9 +245,10 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
         }
 
         /**
-         * Runs the task on a new thread, and stops the recording when the task ends. A call that reached a primary may raise the
-         * replication offset that the client requires of replicas, so later reads could rightly wait. If the call failed without being
-         * sent, the recording continues.
+         * Runs the task on a new thread. When the task ends, the probing of this outage ends too, unless its command was never sent.
+         *
+         * <p>The reason is that a sent command may have reached a primary. The client then requires a higher replication offset of the
+         * replicas, so it is correct for later reads to wait.
          */
         private void spawn(Runnable task) {
             threads.add(Daemons.start("drill-availability", () -> {
@@ -260,6 +266,7 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
             }));
         }
 
+        /** Records the time of each check in which all replicas could serve the read. The first failed check ends the probing. */
         private void checkReplicas() {
             try {
                 for (long checkStartNanos = servers.nowNanos();

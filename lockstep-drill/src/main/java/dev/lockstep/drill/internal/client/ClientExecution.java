@@ -22,10 +22,16 @@ import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** One run of the client drill: starts the servers and the clients, injects the scheduled faults, and checks the recorded calls. */
+/**
+ * One run of the client drill, a fault-injection test that compares the Lockstep client with plain Lettuce. It starts local Redis servers
+ * and the clients, injects the scheduled faults under load, and checks the recorded calls for consistency violations.
+ */
 public final class ClientExecution implements AutoCloseable {
 
-    /** Behind a simulated endpoint, calls continue this long after the last fault, to show that the client has found the primary again. */
+    /**
+     * How long calls continue after the last fault if the clients use an endpoint (one address that simulates a proxy or managed service).
+     * These calls show whether a client has found the new primary.
+     */
     private static final Duration POST_FAULT_DURATION = Duration.ofSeconds(2);
 
     private final DrillSettings settings;
@@ -33,7 +39,9 @@ public final class ClientExecution implements AutoCloseable {
     private final List<ClientAdapter.Connector> clients;
     private final DrillListener listener;
     private final DrilledServers servers;
+    /** The node roles and failovers that the drill has seen by polling the servers, independently of the clients. */
     private final ObservedShards observed;
+    /** Tests whether replica reads keep working while a primary is down; null if this drill does not test that. */
     private @Nullable AvailabilityProbe probe;
 
     private ClientExecution(DrillSettings settings, List<ClientAdapter.Connector> clients, DrillListener listener) {
@@ -108,6 +116,7 @@ public final class ClientExecution implements AutoCloseable {
         Set<Integer> keySlots = application.keys().stream().map(Key::slot).collect(Collectors.toSet());
         FaultLoop faultLoop = servers.newFaultLoop(
                 schedule, keySlots, () -> application.counts().get(0).ok(), process);
+        // CallQuota extends each fault's time window until it contains enough calls for a verdict.
         faultLoop.addObserver(new CallQuota(
                 () -> application.counts().get(0),
                 servers.placement(),
@@ -141,6 +150,7 @@ public final class ClientExecution implements AutoCloseable {
     private DrillResult buildResult(
             List<ClientRecord> records, List<ProbedOutage> outages, FaultLoop faultLoop, long endNanos) {
         List<FaultWindow> windows = faultLoop.windows(endNanos);
+        // A lane is the timeline of one node's states.
         List<NodeLane> lanes = observed.lanes(endNanos);
         boolean replicaWasUp = lanes.stream()
                 .flatMap(lane -> lane.spans().stream())
@@ -153,6 +163,7 @@ public final class ClientExecution implements AutoCloseable {
         for (ClientRecord client : records) {
             // Availability was probed only for the client under test, which comes first.
             ClientJudge.Conditions clientConditions = results.isEmpty() ? conditions.withOutages(outages) : conditions;
+            // evaluate() reads the keys' final values from their current owners, and runs the consistency checks.
             results.add(client.evaluate(
                     observed.primaryChanges(), servers.placement().snapshot(), slotOwners, clientConditions));
         }

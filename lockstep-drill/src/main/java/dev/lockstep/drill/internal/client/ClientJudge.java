@@ -18,8 +18,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs all checkers on a client's recorded calls, and derives the verdict: INVALID if there is a violation, UNKNOWN if the drill gathered
- * too little evidence, and VALID otherwise. A pure function.
+ * Derives the verdict for one Redis client from the calls that a drill (a fault-injection test) has recorded: INVALID if there is a
+ * violation, UNKNOWN if there is too little evidence, and VALID otherwise. A pure function.
+ *
+ * <p>A {@code Promise} is a guarantee of the client, and an {@code Anomaly} is a kind of violation, such as a lost write. The checkers
+ * return one {@code Finding} per anomaly, with its violations and the number of items checked ({@code judged}).
  */
 final class ClientJudge {
 
@@ -67,8 +70,8 @@ final class ClientJudge {
      */
     static ClientResult judge(
             String name, List<String> settings, ClientHistory history, Conditions conditions, long readsByReplica) {
-        // Drop the findings for guarantees that the client does not support, and empty those for features that it did
-        // not use.
+        // Drop a finding if the client does not support its guarantee. Replace a finding with an empty finding if the
+        // client did not use its feature.
         List<Finding> findings = Stream.concat(
                         Checker.all(conditions.faults()).stream().flatMap(checker -> checker.check(history).stream()),
                         AvailabilityChecker.check(conditions.outages(), conditions.faults()).stream())
@@ -116,6 +119,8 @@ final class ClientJudge {
         if (conditions.injectionFailure() != null) {
             inconclusiveReasons.add(conditions.injectionFailure());
         }
+        // Each fault needs enough calls between its start and the recovery (settledNanos), both in total and on the
+        // affected shard.
         for (FaultWindow fault : conditions.faults()) {
             List<RecordedCall> callsDuringFault = history.calls().stream()
                     .filter(call ->

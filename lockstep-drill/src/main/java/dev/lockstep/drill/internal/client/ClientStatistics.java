@@ -11,7 +11,13 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 
-/** Computes counts, latencies and throughput from a client's recorded calls. Pure functions. */
+/**
+ * Computes the report's counts, latencies and throughput from the client calls that a drill (a fault-injection test) has recorded. Pure
+ * functions.
+ *
+ * <p>A <em>durable</em> write waits for replicas. It is <em>unconfirmed</em> if the primary executed it, but too few replicas confirmed it
+ * in time.
+ */
 final class ClientStatistics {
 
     private ClientStatistics() {}
@@ -27,6 +33,7 @@ final class ClientStatistics {
                 unconfirmed += isUnconfirmed(call) ? 1 : 0;
             }
         }
+        // One entry per list or counter, with its acknowledged writes split into surviving and lost writes.
         List<AcknowledgedWrites> writes = AcknowledgedWrites.of(history);
         // The three sums are: acknowledged writes, lost writes, and writes falsely reported as lost. The final -1
         // means that the client makes no durable writes (writes that wait for replicas).
@@ -64,8 +71,10 @@ final class ClientStatistics {
     }
 
     /**
-     * Computes the median, p99, longest call, and longest time without a success. Time in which the application was frozen is excluded. The
-     * percentiles cover only operations that all clients perform alike; the longest call includes any wait for a session token.
+     * Computes the median, p99, longest call, and longest time without a success. Time in which a fault froze the application is excluded.
+     *
+     * <p>The percentiles omit durable writes and near-cache reads, which plain Lettuce lacks. The longest call is measured from
+     * {@code beganNanos}, so it includes any wait to transfer the session before the command was issued.
      */
     private static Figures.Times latencies(ClientHistory history, long lengthNanos, Predicate<Op> opFilter) {
         List<RecordedCall> calls = history.callsByReturn().stream()

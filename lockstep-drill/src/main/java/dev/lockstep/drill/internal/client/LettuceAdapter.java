@@ -45,6 +45,8 @@ final class LettuceAdapter implements ClientAdapter {
     private LettuceAdapter(Context context, String name, boolean primaryOnly) {
         this.name = name;
         this.primaryOnly = primaryOnly;
+        // The latency recorder is used only to count the GETs that a replica served, since it sees each command's
+        // server.
         CommandLatencyRecorder recorder = (local, remote, command, firstResponse, completion) -> {
             if (!primaryOnly
                     && command == CommandType.GET
@@ -110,6 +112,7 @@ final class LettuceAdapter implements ClientAdapter {
     @Override
     public CallOutcome classifyFailure(RuntimeException failure) {
         String error = String.valueOf(failure.getMessage());
+        // An upstream failure is a proxy's error for a lost server connection. The command may still have run.
         return ErrorReplies.isUpstreamFailure(error)
                 ? new CallOutcome(CallOutcome.Kind.UNKNOWN, error)
                 : classifyLettuceFailure(failure);

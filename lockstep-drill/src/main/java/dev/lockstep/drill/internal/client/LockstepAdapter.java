@@ -28,8 +28,16 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs a drill's workload on Lockstep, using only its public API, and records the losses that Lockstep reports. Each operation goes through
- * the matching view: a command API with a fixed routing, consistency and durability policy.
+ * Runs the workload of a drill (a fault-injection test) on the Lockstep client, using only its public API, and records the losses that
+ * Lockstep reports.
+ *
+ * <ul>
+ *   <li>A Lockstep <em>session</em> is the scope of read-your-writes. The unqualified type {@code Session} is the drill's interface for the
+ *       calls of one thread.
+ *   <li>A <em>view</em> is a command API with a fixed routing, consistency and durability policy.
+ *   <li>A <em>rollback</em> is the loss, in a failover, of data that a session has seen.
+ *   <li>A <em>hand-over</em> continues a session in a new session object, as when a request moves to another process.
+ * </ul>
  */
 final class LockstepAdapter implements ClientAdapter {
     static final String NOT_DURABLE = "NotDurableException";
@@ -80,7 +88,8 @@ final class LockstepAdapter implements ClientAdapter {
                     }
                 })
                 .connect();
-        // Without an endpoint the servers offer all that Lockstep needs, so it is held to every promise.
+        // An endpoint (a simulated proxy or managed service) may block commands that some guarantees need.
+        // unkeptPromises() lists those guarantees. With direct access to the servers, all guarantees are checked.
         this.unsupportedPromises = context.endpoint() == null ? Map.of() : Map.copyOf(client.unkeptPromises());
         this.sharedNearCache = NearCache.over(client.session(), NEAR_CACHE_SPEC);
     }
@@ -213,10 +222,10 @@ final class LockstepAdapter implements ClientAdapter {
      * process would.
      */
     private Session dedicatedSession(Actor actor, dev.lockstep.client.Session session) {
-        // After a rollback (the loss of data that the session has seen), every fourth thread's read fails; the other
-        // threads are only notified.
+        // A rollback fails the read in every fourth thread. In the other threads, it is only reported to the listener.
         OnRollback rollbackPolicy =
                 actor.thread() % 4 == 3 && !context.basicCallsOnly() ? OnRollback.FAIL : OnRollback.REPORT;
+        // session() returns the view that reads from any node that is fresh enough for this session.
         View<String, String> view = session.session().onRollback(rollbackPolicy);
         NearCache<String, String> nearCache = NearCache.over(view, NEAR_CACHE_SPEC);
         Supplier<Session> successor = () -> {

@@ -16,16 +16,17 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * Checks that writes confirmed by replicas survive, and that the client reported every other acknowledged write that was lost.
+ * Checks the calls recorded in a drill (a fault-injection test) for acknowledged writes that were lost. Losses show in the final values of
+ * lists and counters, because each element is pushed once and each counter has one caller. The rules are:
  *
- * <p>A write that all replicas confirmed must survive every fault except one that empties the primary. A write that one replica confirmed
- * must survive if no replica was affected by a fault, because the most advanced replica then takes over.
- *
- * <p>Only lists and counters reveal losses: each element is pushed once, and each counter has one caller. A client reports an emptied shard
- * as a whole, and other losses by key. For each key, it must report as many writes as were lost. It may report more if a failover split a
- * batch, but never without a failover.
- *
- * <p>A client that does not guarantee loss reports need not report the losses of a failover. Any other loss still counts.
+ * <ul>
+ *   <li>A write that all replicas confirmed must survive, unless a fault emptied the primary.
+ *   <li>The same holds for a write that one replica confirmed, provided that no fault affected a replica. The most advanced replica then
+ *       takes over.
+ *   <li>For each key, the client must report at least as many writes as were lost. One report that a shard was emptied covers all its keys.
+ *       A client that does not guarantee loss reports may omit the losses that a failover explains.
+ *   <li>The client may report too many writes only if there was a failover, which may have lost just part of a batch.
+ * </ul>
  */
 final class LossChecker implements Checker {
     private final List<FaultWindow> faults;
@@ -39,6 +40,7 @@ final class LossChecker implements Checker {
         List<Violation> confirmedLosses = new ArrayList<>();
         List<Violation> unreportedLosses = new ArrayList<>();
         List<Violation> falseReports = new ArrayList<>();
+        // The periods around each failover in which acknowledged writes may have been lost.
         LossWindows lossWindows = new LossWindows(history);
         boolean reportsLosses = history.guarantees(Promise.LOSSES_REPORTED);
         Predicate<RecordedCall> needsNoReport = write ->
@@ -100,6 +102,8 @@ final class LossChecker implements Checker {
     private boolean mustSurvive(ClientHistory history, RecordedCall write) {
         int slot = history.key(write).slot();
         SlotPlacement placement = history.placement();
+        // The exact time of a change of primary is unknown; latestNanos() is its upper bound. mayOwn() tests whether
+        // the shard may have owned the slot at any time in the interval.
         Optional<PrimaryChange> nextChange = history.primaryChanges().stream()
                 .filter(change -> change.latestNanos() >= write.invokedNanos()
                         && placement.mayOwn(change.shard(), slot, write.invokedNanos(), change.latestNanos()))

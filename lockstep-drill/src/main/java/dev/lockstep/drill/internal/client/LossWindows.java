@@ -6,12 +6,13 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The periods of a drill in which a failover may have lost acknowledged writes, derived from which of the workload's list appends survived.
- * Times are nanoseconds since the drill began.
+ * The periods of a drill (a fault-injection test) in which a failover may have lost acknowledged writes. Checkers use them to distinguish
+ * data that Redis lost from a client bug. Times are nanoseconds since the drill began.
  *
- * <p>Replication is asynchronous. A new primary holds a prefix of what its predecessor acknowledged, and no server reports where that
- * prefix ends. The appended elements show it. An element that survived proves that every write acknowledged before it was sent survived
- * too. The first surviving element after the failover proves that writes reach the new primary. Only a write between these two may be lost.
+ * <p>Replication is asynchronous, so a new primary holds only a prefix of its predecessor's writes. No server reports where that prefix
+ * ends, but the workload's list appends reveal it. Suppose that A, B and C were appended around a failover, and only B is missing. Then
+ * every write acknowledged before A was sent has survived, and C shows that writes reached the new primary. Only writes between A and C may
+ * be lost.
  *
  * <p>Each shard has its own windows, derived from the lists that it certainly owned. A key whose slot moved to the shard counts as written
  * when it arrived, however old its value is.
@@ -30,12 +31,14 @@ final class LossWindows {
     private record Window(PrimaryChange change, long fromNanos, long toNanos) {}
 
     /**
-     * A primary that restarted with a new replication ID, and served until a replica with the old one took over. What survived on that
-     * replica does not show what the restarted primary held.
+     * A primary that restarted with a new replication ID, and served until a replica with the old ID took over. The final lists come from
+     * that replica, so they do not show which data the restarted primary had.
      */
     private record InterimPrimary(PrimaryChange restart, long endNanos) {}
 
+    /** The history of slot ownership. While a slot moves, both shards may own it, and neither certainly does. */
     private final SlotPlacement placement;
+
     private final List<InterimPrimary> interimPrimaries = new ArrayList<>();
     private final List<Window> windows = new ArrayList<>();
 
@@ -77,7 +80,7 @@ final class LossWindows {
                     fromNanos = Math.max(fromNanos, append.invokedNanos());
                 }
             }
-            // It extends to the last lost append, and then to the first one after it that survived.
+            // The window extends to the last lost append, and from there to the next append that survived.
             long toNanos = change.latestNanos();
             for (RecordedCall append : lost) {
                 if (append.returnedNanos() <= nextChangeNanos
@@ -100,6 +103,7 @@ final class LossWindows {
                     firstSurvivorNanos = Math.min(firstSurvivorNanos, append.returnedNanos());
                 }
             }
+            // Add the margin for late replies, not counting time in which a fault froze the application.
             long lastReplyNanos = history.pauses().nanosAfterRunningFor(toNanos, LATE_REPLY_MARGIN_NANOS);
             windows.add(new Window(change, fromNanos, Math.max(firstSurvivorNanos, lastReplyNanos)));
         }

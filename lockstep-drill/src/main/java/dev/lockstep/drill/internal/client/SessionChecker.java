@@ -13,15 +13,17 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks read-your-writes and monotonic reads for each session. If a failover makes them impossible, the client must report a rollback to
- * the session.
+ * Checks read-your-writes and monotonic reads for each client session, in the calls that a drill (a fault-injection test) has recorded.
  *
- * <p>Makes one pass over the history in time order. Every key has one writer and increasing values, so the lowest value that a session may
- * still read is one number per session and key: its <em>floor</em>. Overlapping calls do not constrain each other: a floor applies only to
- * reads invoked after the call that set it had returned.
+ * <p>Every key has one writer, which writes increasing numbers. The highest number that a session has written or read is its <em>floor</em>
+ * for that key: after seeing 7, it must not read 6. The check makes one pass in time order. A floor applies only to reads that began after
+ * the call that set it had returned.
  *
- * <p>A client may declare that it cannot report losses, or cannot keep delayed writes from overwriting newer ones. A read may then miss
- * what these can have undone, and is checked against everything else that the session has seen.
+ * <p>If a failover loses data that a session has seen, the client must report a <em>rollback</em> to that session. The report clears the
+ * session's floors on that shard.
+ *
+ * <p>A client may declare that it cannot report losses, or cannot keep a delayed write from overwriting a newer value. A read may then miss
+ * values that were lost or overwritten in that way, but no other values.
  */
 final class SessionChecker implements Checker {
 
@@ -30,6 +32,7 @@ final class SessionChecker implements Checker {
         Pass pass = new Pass(history);
         long checkedCount = 0;
         for (RecordedCall read : history.calls()) {
+            // FOREIGN marks a value that the workload cannot have written, so it has no place in the order.
             if (read.op().isSessionRead() && read.ok() && read.value() != RecordedCall.FOREIGN) {
                 checkedCount++;
                 pass.check(read);
@@ -73,8 +76,11 @@ final class SessionChecker implements Checker {
 
     private static final class Pass {
         private final ClientHistory history;
+        /** The periods around each failover in which acknowledged writes may have been lost. */
         private final LossWindows lossWindows;
+        /** Identifies writes with an unknown outcome that may have run late, and overwritten a newer value. */
         private final LateWrites lateWrites;
+
         private final boolean reportsLosses;
         private final List<RecordedCall> callsByReturn;
         private final List<ReportedRollback> rollbacks;
@@ -127,7 +133,8 @@ final class SessionChecker implements Checker {
                 return true;
             }
             int slot = history.key(read).slot();
-            // A near cache's value may be up to a lease older than the read that returned it.
+            // A near cache may keep serving a value for its lease time, so the server may have had the value that much
+            // earlier.
             long earliestNanos =
                     seen.returnedNanos() - (seen.op() == Op.READ_NEAR ? LockstepAdapter.NEAR_CACHE_LEASE.toNanos() : 0);
             return !reportsLosses

@@ -21,8 +21,11 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Supervises a copier: a child JVM that runs {@code sync}, so that the drill can kill or freeze it. If the process exits by itself, this
- * class starts another one. Thread-safe.
+ * Supervises a <em>copier</em>: a child JVM that runs {@code sync}, which copies one Redis deployment to another. It is a separate process
+ * so that a drill (a fault-injection test) can kill or freeze it.
+ *
+ * <p>The copier reads its settings from stdin, and prints its progress as lines that this class parses into a {@code CopierState}. If it
+ * exits by itself, it is restarted. Thread-safe.
  */
 final class Copier implements AutoCloseable {
 
@@ -181,6 +184,10 @@ final class Copier implements AutoCloseable {
         return fullCopies;
     }
 
+    /**
+     * Reports an exit to its one recipient: the future of a superseded process, the future of the final run, the count of expected
+     * refusals, or else {@code onExit}. Restarts the current copier if it should still run.
+     */
     private synchronized void onProcessExited(Process child, String lastOutput) {
         CompletableFuture<Exit> supersededExit = supersededExits.remove(child);
         if (process != child && supersededExit == null) {

@@ -11,8 +11,10 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The comparisons of a copy drill: finds where source and target differ, and where the target contradicts the ledger (the writer's record
- * of acknowledged writes). Pure functions.
+ * The comparisons of a copy drill, the fault-injection test of copying one Redis deployment to another. They find where source and target
+ * differ, and where the target contradicts the ledger (the load generator's record of acknowledged writes). Pure functions.
+ *
+ * <p>A check's result is a {@code Judged}: its name, the number of items checked, the number of violations, and some examples.
  */
 final class CopyChecks {
 
@@ -104,11 +106,12 @@ final class CopyChecks {
     }
 
     /**
-     * Creates the finding for a copy whose source had no data for a while.
+     * Creates the result for the fault in which a source primary restarts empty. The copying process must then exit, instead of deleting
+     * the target's keys.
      *
-     * @param keyCount the number of keys that the target had
-     * @param lost the keys that it did not keep
-     * @param refused whether the copier exited because of the loss, and again after a restart
+     * @param keyCount the number of keys that the target had before the fault
+     * @param lost the keys that the target lost
+     * @param refused whether the process exited because of the loss, and did so again after a restart
      */
     static CopyResult.Judged emptySourceFinding(long keyCount, Map<String, String> lost, boolean refused) {
         List<String> evidence = new ArrayList<>();

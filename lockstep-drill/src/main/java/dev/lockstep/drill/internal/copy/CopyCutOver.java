@@ -73,6 +73,7 @@ final class CopyCutOver {
             sentinel.command("SENTINEL", "SET", PRIMARY_NAME, "down-after-milliseconds", "" + SOURCE_PAUSE.toMillis());
         }
         source.writer().resumeWithoutCatchUp();
+        // Disable automatic restarts, because each copier must exit after the cut-over.
         List<CompletableFuture<Copier.Exit>> exits = copiers.startFinalRuns();
         long startNanos = nowNanos();
         OrderedCutOver result = requestCutOver(listener);
@@ -80,6 +81,8 @@ final class CopyCutOver {
         boolean done = result != null && result.cutOver().done();
         Duration downtime = Duration.ZERO;
         if (result != null && done) {
+            // The downtime starts at the prompt to stop the writers. Without a prompt, it is the reported duration of
+            // the pause.
             downtime = stopRequestedAtNanos.isDone()
                     ? Duration.ofNanos(endNanos - stopRequestedAtNanos.join())
                     : result.cutOver().paused();
@@ -96,6 +99,8 @@ final class CopyCutOver {
             // Start the copiers again; checkRestartRefused() verifies that they refuse to copy.
             restartedExits = copiers.startFinalRuns();
         } else {
+            // The cut-over failed. Stop writing, and wait until the target has caught up (inStep) or a copier has
+            // exited.
             source.writer().abort();
             waiter.tryAwait(
                     () -> exits.stream().anyMatch(CompletableFuture::isDone)
@@ -119,6 +124,7 @@ final class CopyCutOver {
     /** Requests the cut-over, with the same network latency to the target as the copier. Returns null if the request fails or times out. */
     private @Nullable OrderedCutOver requestCutOver(DrillListener listener) throws InterruptedException {
         long startNanos = nowNanos();
+        // A CutOverOrder is a cut-over request to the running copiers. hold() sets how long the source stays paused.
         CutOverOrder request = CutOverOrder.to(Deployment.parse(target.uri()))
                 .hold(SOURCE_PAUSE)
                 .listener(new CutOverListener() {
@@ -176,7 +182,10 @@ final class CopyCutOver {
         }
     }
 
-    /** Checks that copiers started after the cut-over refused to copy, and printed the override. They start during the other checks. */
+    /**
+     * Checks that the copiers which {@code run} restarted after the cut-over refused to copy, since that would overwrite the target. Their
+     * error must name the option that overrides the refusal.
+     */
     void checkRestartRefused() throws InterruptedException {
         if (!restartedExits.isEmpty()) {
             verifier.add(CopyChecks.finding(

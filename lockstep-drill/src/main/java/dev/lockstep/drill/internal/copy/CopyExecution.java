@@ -34,9 +34,13 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
- * One run of a copy drill, the fault-injection test of {@code sync}: starts source, target, a writer and the copier processes, injects the
- * planned faults, cuts over, and verifies the target. A <em>member</em> is one of several copiers that share a copy. The copy is
- * <em>live</em> once it has caught up and follows the source's writes.
+ * One run of a copy drill: the fault-injection test of {@code sync}, which copies one Redis deployment to another. It starts source,
+ * target, a writer (the load generator) and the copiers (child JVMs that run {@code sync}). It then injects the planned faults, cuts over
+ * (stops the source's writes and completes the copy), and verifies the target.
+ *
+ * <p>A <em>member</em> is one of several copiers that share a copy. The copy is <em>live</em> once it has caught up and follows the
+ * source's writes, and <em>in step</em> while no write is pending. Each check is recorded as a <em>finding</em>: a name, the number of
+ * items checked, and the violations.
  */
 public final class CopyExecution implements AutoCloseable {
 
@@ -53,8 +57,11 @@ public final class CopyExecution implements AutoCloseable {
     private final CopySide target;
     private final Waiter waiter = new Waiter(this::nowNanos);
     private final Copiers copiers;
+    /** Watches the target's lists for duplicates, which reveal a write that was applied twice. */
     private final ListDuplicateMonitor duplicateMonitor;
+    /** Restarts a source primary without data, and checks that the target keeps its keys. */
     private final EmptySourceFault emptySourceFault;
+
     private final CopyFaultInjector injector;
     private final List<CopyResult.Struck> injectedFaults = new CopyOnWriteArrayList<>();
     private final List<CopyResult.Kill> kills = new ArrayList<>();
@@ -112,8 +119,8 @@ public final class CopyExecution implements AutoCloseable {
         CopyPlan plan = CopyPlan.of(settings);
         listener.onPhase("starting servers: " + plan.source().id() + " and "
                 + plan.target().id());
-        // Start the target in parallel with the source. It needs no proxies for cutting links (false), and has no
-        // PSYNC restrictions (null).
+        // Start the target in parallel with the source. Its links are never cut (false), and it allows PSYNC (null).
+        // distances() holds the simulated round-trip times.
         CompletableFuture<CopySide> targetStartup = CompletableFuture.supplyAsync(() -> CopySide.start(
                 "target",
                 plan.target(),
@@ -203,6 +210,8 @@ public final class CopyExecution implements AutoCloseable {
         if (hasSeveralMembers()) {
             duplicateMonitor.start();
         }
+        // Only a source that refuses PSYNC has this monitor. It checks that the target shows only values that the
+        // source had.
         KnownValueMonitor valueMonitor = source.valueMonitor();
         if (valueMonitor != null) {
             valueMonitor.start(target.deployment().primary());
@@ -254,6 +263,7 @@ public final class CopyExecution implements AutoCloseable {
      */
     private void runTrack(List<PlannedFault> track) throws InterruptedException {
         for (PlannedFault planned : track) {
+            // For a member's fault, selector() is the member's index.
             List<Copier> awaited =
                     planned.has(Trait.TARGETS_MEMBER) ? List.of(copiers.get(planned.selector())) : copiers.all();
             if (planned.phase() == InjectionPhase.FULL_COPY) {
@@ -298,6 +308,7 @@ public final class CopyExecution implements AutoCloseable {
         if (restrictions == null || valueMonitor == null) {
             return;
         }
+        // Check that the copier detected changes in the expected way, and that FLUSHDB and SWAPDB reached the target.
         verifier.add(restrictions.checkChangeDetection(copiers.get(0).keyByKeyReports()));
         verifier.add(injector.keyByKeyFaults().finding());
         verifier.checkValues(valueMonitor);
@@ -342,6 +353,8 @@ public final class CopyExecution implements AutoCloseable {
         CopyResult.CutOver cutOverResult = cutOver.run(plan.sourceAllowsPause(), listener);
         beforeVerification.accept(target);
         listener.onPhase("comparing type by type");
+        // Three independent checks follow: a direct comparison, the writer's ledger of acknowledged writes, and
+        // lockstep verify.
         Map<String, KeyContent> inTarget = verifier.compare();
         verifier.checkLedger(inTarget);
         listener.onPhase("verifying");

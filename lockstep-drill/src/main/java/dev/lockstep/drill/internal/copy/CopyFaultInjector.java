@@ -18,12 +18,15 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
 /**
- * Injects and heals the faults of a copy drill (the fault-injection test of {@code sync}), in the source, the target and the copier
- * processes. A fault is over when both deployments have recovered, or the affected member (one of several copiers) has.
+ * Injects and heals the faults of a copy drill: the fault-injection test of {@code sync}, which copies a source Redis deployment to a
+ * target. A fault hits the source, the target, or a <em>copier</em> (a child JVM that runs {@code sync}). Copiers that share one copy are
+ * called <em>members</em>.
  *
- * <p>A fault's <em>selector</em> is a random number below 1,000. It chooses the target, and also serves as a random delay in milliseconds
- * or a random size. For a member's fault, it is the member's index. The method for each fault returns a description of its target for the
- * report.
+ * <p>{@code inject} looks the fault up in {@code CopyFaultTable}, which calls back one of the methods below. That method injects and heals
+ * the fault, and returns a description of the victim for the report.
+ *
+ * <p>A fault's <em>selector</em> is a random number below 1,000. It chooses the victim, and also serves as a random delay in milliseconds
+ * or a random size. For a member's fault, it is the member's index.
  */
 final class CopyFaultInjector {
 
@@ -43,7 +46,9 @@ final class CopyFaultInjector {
 
     private final MemberFaults memberFaults;
     private final EmptySourceFault emptySourceFault;
+    /** The faults for a source that refuses PSYNC: broken change notifications, FLUSHDB and SWAPDB. */
     private final KeyByKeyFaults keyByKeyFaults;
+
     private final Waiter waiter;
     private final Consumer<CopierState> onCopierKilled;
 
@@ -108,6 +113,7 @@ final class CopyFaultInjector {
         if (killsMeanwhile) {
             killerThread.start();
         }
+        // Record whether the source may lose acknowledged writes, so that the final checks allow for it.
         source.beforeFault(planned);
         String victim = CopyFaultTable.of(planned.fault()).action().inject(this, planned);
         if (killsMeanwhile) {
@@ -231,18 +237,24 @@ final class CopyFaultInjector {
         return side.label(primary) + ", which lost " + bytes / 1_000 + " kB of its AOF";
     }
 
+    /**
+     * Restarts a source primary without its latest writes. A copier exits when it detects a large loss, so its successor is configured to
+     * accept the loss.
+     */
     String rewindSource(PlannedFault planned) {
         copier.setSourceLossPolicy(
                 Copier.SourceLossPolicy.ACCEPTED); // a small shard may lose more than half of its keys
         return restartWithTruncatedAof(source.side(), planned.selector());
     }
 
+    /** Restarts a source primary without data, and checks that the copier exits instead of emptying the target. */
     String emptySourcePrimary(PlannedFault planned) throws InterruptedException {
         LocalServer primary = source.side().primary(planned.selector());
         emptySourceFault.inject(primary, planned, () -> replaceCopier(planned.selector()));
         return source.side().label(primary) + ", which had no data for " + Formats.duration(planned.duration());
     }
 
+    /** Replaces the source with a new deployment that has different data, while the copier is down. */
     String exchangeSource(PlannedFault planned) throws InterruptedException {
         onCopierKilled.accept(copier.kill());
         source.exchange(planned);

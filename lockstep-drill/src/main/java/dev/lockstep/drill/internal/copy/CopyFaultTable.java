@@ -9,8 +9,11 @@ import dev.lockstep.drill.internal.faults.DurationRange;
 import java.util.Set;
 
 /**
- * Defines each {@link CopyFault} of the copy drill: its duration, the action that injects and heals it, and its traits. A fault that needs
- * a certain topology also has a case in {@link CopyFaultRequirements}.
+ * Defines each fault of the copy drill: its range of durations, the action that injects and heals it, and its traits. That drill is a
+ * fault-injection test in which a <em>copier</em> process copies a source Redis deployment to a target.
+ *
+ * <p>{@code planned.selector()} is a random number that chooses the affected node. {@code NO_TIME} marks a fault without a duration. A
+ * fault that needs a certain topology also has a case in {@code CopyFaultRequirements}.
  */
 final class CopyFaultTable {
 
@@ -84,6 +87,8 @@ final class CopyFaultTable {
                         .with(Trait.LOSES_WRITES, Trait.STOPS_WRITES, Trait.NEEDS_LIVE_COPY);
             case EXCHANGE_SOURCE ->
                 row(NO_TIME, CopyFaultInjector::exchangeSource).with(Trait.STOPS_WRITES);
+            // The next three faults are for a source that refuses PSYNC: they kill the copier's change notification
+            // connections (its feeds), run FLUSHDB, or run SWAPDB.
             case BREAK_FEED ->
                 row(NO_TIME, (injector, planned) -> injector.keyByKeyFaults().breakFeed(planned.selector()));
             case FLUSH_SOURCE ->
@@ -96,6 +101,7 @@ final class CopyFaultTable {
                                 millis(0, 800),
                                 (injector, planned) -> injector.memberFaults().kill(planned))
                         .with(Trait.TARGETS_MEMBER);
+            // Kills the member, and discards its on-disk buffer.
             case REPLACE_MEMBER ->
                 row(
                                 millis(0, 800),
@@ -106,6 +112,7 @@ final class CopyFaultTable {
                                 millis(500, 4_000),
                                 (injector, planned) -> injector.memberFaults().freeze(planned))
                         .with(Trait.TARGETS_MEMBER);
+            // Freezes the member until a successor has taken over, then resumes it.
             case SUPERSEDE_MEMBER ->
                 row(
                                 millis(0, 1_500),

@@ -65,17 +65,23 @@ record CopyPlan(
     /** Longer than the 10 s lease by which a copier process owns its share of the copy. */
     private static final Duration LONGER_THAN_LEASE = Duration.ofMillis(10_500);
 
+    /** How often a drill without PSYNC kills the connections on which the copier is notified of changed keys. */
     private static final int BREAK_FEED_COUNT = 10;
+
     private static final List<Kind> KINDS = List.of(Kind.STANDALONE, Kind.SENTINEL, Kind.CLUSTER);
     private static final int[] ROUND_TRIP_MILLIS = {0, 30, 150};
 
-    /** With this number, the seeds 1 to 20 have each pair of distances at least twice. */
+    /** Chosen so that the seeds 1 to 20 produce each pair of round-trip times at least twice. */
     private static final long ENVIRONMENT_SEED_SALT = 0x507327a0000L;
 
     CopyPlan {
         faults = List.copyOf(faults);
     }
 
+    /**
+     * Plans one of three variants: several copiers (processes that copy the source to the target), a source that refuses PSYNC, or by
+     * default one copier that uses PSYNC.
+     */
     static CopyPlan of(CopyDrillSettings settings) {
         SplittableRandom random = new SplittableRandom(settings.seed());
         // Use a separate generator, because an extra draw from the main generator would change the faults of every
@@ -85,6 +91,7 @@ record CopyPlan(
         if (settings.members() > 1) {
             return withMembers(settings, random);
         }
+        // changes() is set only for a source that refuses PSYNC. It names how that source reports changed keys.
         if (settings.changes() != null) {
             boolean commandsRenamed = settings.seed() % 2 == 0;
             SourceWithoutPsync restrictions =
@@ -194,6 +201,7 @@ record CopyPlan(
                             false));
                     delayMillis = Math.max(500, delayMillis - freezeDuration.toMillis());
                 }
+                // With a chance of 1 in 3, the very first fault happens during the full copy.
                 InjectionPhase phase = round == 0 && turn == 0 && random.nextInt(3) == 0
                         ? InjectionPhase.FULL_COPY
                         : InjectionPhase.LIVE;
@@ -259,6 +267,7 @@ record CopyPlan(
                 .toList();
     }
 
+    /** Draws a fault's timing and selector. If {@code mayKillCopier} is set, one fault in three also kills the copier. */
     private static PlannedFault planFault(
             CopyFault fault, InjectionPhase phase, boolean mayKillCopier, SplittableRandom random) {
         Duration duration = randomDuration(fault, random);
@@ -272,7 +281,9 @@ record CopyPlan(
                 fault != CopyFault.KILL_COPIER && mayKillCopier && random.nextInt(3) == 0);
     }
 
-    /** The topology of the source that replaces the current one: any to which all remaining faults apply. */
+    /**
+     * Chooses the topology of the new source for a fault that replaces the source deployment. All later faults must apply to that topology.
+     */
     Kind sourceAfter(PlannedFault exchange) {
         List<PlannedFault> later = faults.subList(faults.indexOf(exchange) + 1, faults.size());
         List<Kind> possible = KINDS.stream()
@@ -283,8 +294,8 @@ record CopyPlan(
     }
 
     /**
-     * Chooses whether the keys of one command share a slot. They must for a cluster source, which refuses cross-slot commands. They mostly
-     * do for a cluster target with high latency, to which only a few cross-slot commands per second can be applied.
+     * Chooses whether the workload's multi-key commands keep their keys in one slot. A cluster source requires that. For a cluster target
+     * with added latency, cross-slot commands are kept rare, because the copier can apply only a few of them per second.
      */
     CopyWorkload.SlotLayout slotLayout(Kind sourceKind) {
         if (sourceKind == Kind.CLUSTER) {

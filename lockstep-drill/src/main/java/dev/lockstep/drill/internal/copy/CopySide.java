@@ -12,7 +12,10 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** The source or the target of a copy drill: its servers, and whether they are healthy. */
+/**
+ * The local Redis servers that form either the source or the target of a copy drill (the fault-injection test of {@code sync}, which copies
+ * one deployment to another). Starts the servers, optionally with simulated latency, and checks their health.
+ */
 final class CopySide implements AutoCloseable {
 
     static final String PASSWORD = "drill";
@@ -62,6 +65,7 @@ final class CopySide implements AutoCloseable {
             case SENTINEL -> LocalRedis.sentinel().quickDemotion(true);
             case CLUSTER -> LocalRedis.cluster().shards(shards).replicas(1);
         };
+        // links() puts a proxy in front of each server. distance(), below, makes those proxies add latency.
         builder.password(PASSWORD).links(proxied || !roundTrip.isZero());
         if (serverBin != null) {
             builder.serverBin(serverBin);

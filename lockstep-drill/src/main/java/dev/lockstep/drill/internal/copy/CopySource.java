@@ -11,8 +11,9 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The source deployment of a copy drill, with the writer that generates its load. A fault can replace both. Each writer has a ledger: its
- * record of acknowledged writes.
+ * The source Redis deployment of a copy drill (the fault-injection test of copying it to a target), with the writer that generates its
+ * load. A fault can replace both with new instances. Each writer has a <em>ledger</em>: its record of acknowledged writes, against which
+ * the target is checked.
  */
 final class CopySource implements AutoCloseable {
 
@@ -36,8 +37,9 @@ final class CopySource implements AutoCloseable {
         this.plan = plan;
         this.settings = settings;
         this.waiter = waiter;
-        // Only a source that refuses PSYNC needs the monitor. Its values may roll back in a failover, unless PSYNC is
-        // disabled with rename-command, which rules out replicas.
+        // restrictions() is non-null if the source refuses PSYNC; only then is the monitor needed. Its argument says
+        // whether a failover may bring back older values. A source whose PSYNC is renamed has no replicas, and cannot
+        // fail over.
         this.valueMonitor = plan.restrictions() == null
                 ? null
                 : new KnownValueMonitor(!plan.restrictions().commandsRenamed());

@@ -15,7 +15,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** Runs the checks of a copy drill after the last write, collects their findings, and derives the verdict. */
+/**
+ * Checks that the target Redis deployment equals the source at the end of a copy drill (the fault-injection test of {@code sync}). The
+ * verdict is INVALID if any check found a violation, UNKNOWN if a check was inconclusive, and VALID otherwise.
+ */
 final class CopyVerifier {
     /* There are three independent checks: `Verify`, a comparison that reads both sides type by type through Lettuce, and the ledger (the
      * writer's record of acknowledged writes). The ledger knows how much each counter has grown and which elements were pushed, so a bug
@@ -107,7 +110,9 @@ final class CopyVerifier {
                 wrongCounters));
     }
 
-    /** Lets the monitor read the target a last time, and adds its finding. */
+    /**
+     * Adds the result of the monitor, which checks that the target shows only values that the source had. Polls the target once more first.
+     */
     void checkValues(KnownValueMonitor monitor) {
         monitor.poll(target.deployment().primary());
         addMonitorFinding(monitor.finding());
@@ -121,7 +126,7 @@ final class CopyVerifier {
         }
     }
 
-    /** Runs {@code lockstep verify}. */
+    /** Runs {@code lockstep verify}, the product's own comparison of two deployments. */
     void verify() throws InterruptedException {
         try {
             // patience() limits how long differing keys are rechecked, and named() how many of them are listed.

@@ -8,12 +8,12 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Generates the writes to the source of a copy drill deterministically from a seed. The writes are non-idempotent, so that a repeated or
- * skipped one shows, or they span several keys. Every third write comes from the {@link SampleLoad}, which imitates a typical application.
- * Not thread-safe.
+ * Generates the writes to the source of a copy drill (the fault-injection test of copying one Redis deployment to another),
+ * deterministically from a seed. Many writes are non-idempotent, so the target differs if the copy repeats or skips a write. Others span
+ * several keys. Every third write comes from {@code SampleLoad}, which imitates a typical application. Not thread-safe.
  *
- * <p>Keys are divided into groups, and a command combines keys of one group. With hash tags they share a slot, as a cluster source
- * requires. Without tags, a cluster target has them in different slots.
+ * <p>Keys are divided into groups, and a command combines keys of one group. With hash tags, as in <code>list:{3}:0</code>, they share a
+ * slot, as a cluster source requires. Without tags, a cluster target has them in different slots.
  */
 final class CopyWorkload {
 
@@ -60,9 +60,12 @@ final class CopyWorkload {
     private long writeCount;
 
     /**
-     * @param initialKeyCount how many the source holds at first
-     * @param sourceIndex the number of the source within the drill, from 0; sources share some keys, but with different values
-     * @param valueMonitor null unless the source is copied key by key
+     * Creates the workload for one source deployment.
+     *
+     * @param initialKeyCount the number of keys that the source holds at first
+     * @param sourceIndex 0 at first, and one higher each time a fault replaces the source; sources share some keys, but with different
+     *     values
+     * @param valueMonitor generates writes with predictable values, and checks them at the target; null if the source allows PSYNC
      */
     CopyWorkload(
             SlotLayout slotLayout,
@@ -140,6 +143,7 @@ final class CopyWorkload {
         return commands;
     }
 
+    /** Creates one of the keys that give the initial data set its size. */
     private CopyWrite filler(int index) {
         int i = index + sourceIndex * KEY_OFFSET_PER_SOURCE;
         String value = ((sourceIndex == 0 ? "value " : "value " + sourceIndex + " of ") + i + " ").repeat(6 + i % 20);

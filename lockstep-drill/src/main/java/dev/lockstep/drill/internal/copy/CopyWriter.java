@@ -35,9 +35,21 @@ import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The load generator of a copy drill: keeps writing to the source on its own thread, and records each outcome in a ledger. It sends the
- * writes to one key in order, and awaits the outcome of each write before its batch ends. Its connections bypass the simulated network
- * latency. In a <em>key-by-key</em> drill (the source refuses PSYNC), it must also sustain the configured rate.
+ * The load generator of a copy drill, the fault-injection test of copying a source Redis deployment to a target. One thread sends batches
+ * of writes to the source, and records in a <em>ledger</em> whether each write was acknowledged, was refused, or has an unknown outcome.
+ * The target is later checked against that ledger. A batch ends when all its writes have an outcome.
+ *
+ * <p>A source that refuses PSYNC is copied <em>key by key</em> ({@code workload.isKeyByKey()}). Such a drill counts only if the configured
+ * write rate is sustained, so the writer then:
+ *
+ * <ul>
+ *   <li>sizes its batches by the rate;
+ *   <li>pipelines its transactions;
+ *   <li>makes up for writes that were refused or missed during a fault.
+ * </ul>
+ *
+ * <p>At the end of a drill, the writer can switch from writing to <em>polling</em>: it imitates an idle queue consumer, whose BRPOP and
+ * XREADGROUP find nothing.
  */
 final class CopyWriter implements AutoCloseable {
 
@@ -52,7 +64,7 @@ final class CopyWriter implements AutoCloseable {
     private final NetworkThreads threads = NetworkThreads.start(2, new NettyCustomizer() {
         @Override
         public void afterBootstrapInitialized(Bootstrap bootstrap) {
-            // The proxies add no latency to connections from this local address.
+            // Bypass the simulated network latency, which does not apply to connections from this local address.
             bootstrap.localAddress(LocalDeployment.NEAR_ADDRESS, 0);
         }
     });
@@ -64,7 +76,9 @@ final class CopyWriter implements AutoCloseable {
 
     private final int writesPerSecond;
     private final Waiter waiter;
+    /** Dedicated connections for MULTI/EXEC, which cannot run on the client's shared connection. */
     private final Map<String, Exclusive<String, String>> transactionConnectionsByHashTag = new HashMap<>();
+
     private final Thread thread = Daemons.create("drill-writer", this::writeLoop);
     private volatile boolean stopped;
     private volatile boolean catchUpEnabled = true;
@@ -163,7 +177,7 @@ final class CopyWriter implements AutoCloseable {
                 long nextBatchNanos = startNanos + completed * TimeUnit.SECONDS.toNanos(1) / writesPerSecond;
                 long nowNanos = waiter.nanoClock().getAsLong();
                 if (workload.isKeyByKey() && catchUpEnabled) {
-                    // This drill is about its rate, so the writer makes up for writes that were refused or missed.
+                    // Keep the original schedule, so that batches follow quickly until the writer has caught up.
                     behindSchedule = nextBatchNanos < nowNanos;
                     TimeUnit.NANOSECONDS.sleep(Math.max(nextBatchNanos - nowNanos, MIN_PAUSE_NANOS));
                 } else if (nextBatchNanos > nowNanos) {
@@ -200,6 +214,7 @@ final class CopyWriter implements AutoCloseable {
                 source.primary().within(TIMEOUT).async();
         List<CompletableFuture<?>> replies = new ArrayList<>();
         for (CopyWrite write : batch) {
+            // parts() holds the commands of a MULTI/EXEC transaction, and is empty for a single command.
             replies.add(write.parts().isEmpty() ? send(primary, write) : runTransaction(write));
         }
         for (int i = 0; i < replies.size(); i++) {
@@ -232,9 +247,7 @@ final class CopyWriter implements AutoCloseable {
         }
     }
 
-    /**
-     * Runs a transaction at once, outside the order of the batch's other writes. Later writes to its keys follow only after the batch.
-     */
+    /** Sends a transaction on a dedicated connection, so it is not ordered relative to the batch's single commands. */
     private CompletableFuture<?> runTransaction(CopyWrite write) {
         try {
             Exclusive<String, String> connection = transactionConnection(write.firstKey());
@@ -254,8 +267,8 @@ final class CopyWriter implements AutoCloseable {
     }
 
     /**
-     * Pipelines MULTI, the commands and EXEC, which saves two round trips. The recorded outcome is less certain. That is acceptable in a
-     * key-by-key drill, whose FLUSHDB fault prevents checking the counters anyway.
+     * Pipelines MULTI, the commands and EXEC, which saves two round trips but makes the recorded outcome less reliable. A key-by-key drill
+     * does not need exact outcomes: it flushes the source as one of its faults, so it never compares the target's counters with the ledger.
      */
     private static CompletableFuture<?> pipelineTransaction(
             RedisAsyncCommands<String, String> commands, CopyWrite write) {

@@ -53,6 +53,7 @@ final class MemberFaults {
         return memberName(planned);
     }
 
+    /** Kills the member and restarts it with an empty spool, as if it had moved to another machine. */
     String replace(PlannedFault planned) throws InterruptedException {
         copiers.discardSpool(planned.selector());
         return kill(planned) + " and its spool";
@@ -90,6 +91,7 @@ final class MemberFaults {
         }
         long frozenNanos = waiter.nanoClock().getAsLong() - startNanos;
         supersededCount.incrementAndGet();
+        // The resumed process must exit, and report that it was replaced, unless it had not yet begun to copy.
         if (!waiter.tryAwait(supersededExit::isDone, TIMEOUT)) {
             violations.add(memberName(planned) + " still runs " + Formats.duration(TIMEOUT) + " after it was thawed");
         } else if (supersededExit.join().hadStartedCopying()
@@ -106,8 +108,11 @@ final class MemberFaults {
     }
 
     /**
-     * Chooses slots to move to the next shard, which another member copies, because shards are assigned round-robin. The move covers the
-     * slots around one busy slot (a slot that the workload writes to), and about a third of the same shard's other busy slots.
+     * Chooses a slot move between two neighbouring shards of the source. Shards are assigned to members round-robin, so the slots also move
+     * to another member.
+     *
+     * <p>A <em>busy</em> slot is a slot that the workload writes to. The move covers the slots around one busy slot, and about a third of
+     * that shard's other busy slots.
      *
      * @param selector a random number
      */

@@ -141,6 +141,7 @@ final class CacheAsideAdapter implements CacheAdapter {
 
     @Override
     public Counts counts() {
+        // This strategy has no near-cache hits and no refreshes.
         return new Counts(hits.sum(), 0, 0);
     }
 

@@ -17,13 +17,15 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds stale and uncommitted values in the recorded reads of a database cache. Pure functions of a drill's history; times are nanoseconds
- * since its first call.
+ * Checks the reads of a database cache that a drill (a fault-injection test) has recorded. It finds stale reads, rows that are still stale
+ * at the end, and values that were read without having been committed. Times are nanoseconds since the drill's first call.
  *
- * <p>A violation is reported only if every possible course of events breaks the cache's guarantee. Depending on that guarantee, a commit
- * must be visible from when it returned, from when the writer invalidated the cache, or once a staleness bound has passed. A value may be
- * visible from when its commit began. A Redis failover may lose an invalidation. The writer's process then resends it, and during this
- * <em>invalidation gap</em> other processes may read the older value.
+ * <p>Each commit increments its row's version. A read <em>may</em> see that version once the commit has begun. The cache's guarantee
+ * ({@code Promise}) decides from when a read <em>must</em> see it: when the commit returned, when the writer invalidated the cache
+ * ({@code SINCE_NOTIFIED}), or after a staleness bound. Where the order of events is uncertain, no violation is reported.
+ *
+ * <p>A Redis failover may lose an invalidation, which the writer's process then resends. During this <em>invalidation gap</em>, other
+ * processes may read the older value.
  */
 final class CacheChecker {
     private final CacheHistory history;
@@ -63,7 +65,7 @@ final class CacheChecker {
         }
     }
 
-    /** One finding for each {@link Disagreement}, in their order. */
+    /** Returns three findings, in this order: stale reads, rows left stale, and uncommitted reads. */
     static List<Finding> check(CacheHistory history, Promise promise, ReplicaReadExemption exemption) {
         CacheChecker checker = new CacheChecker(history, promise, exemption);
         return List.of(checker.findStaleReads(), checker.findRowsLeftStale(), checker.findUncommittedReads());
@@ -83,8 +85,7 @@ final class CacheChecker {
     private long visibilityCutoffNanos(long invokedNanos) {
         long cutoffNanos = invokedNanos;
         for (InvalidationGap gap : gaps) {
-            // Extend the gap by one near-cache lease: a process may use locally cached state for that long after the
-            // resend.
+            // Extend the gap by the near-cache lease: the time for which a process may still use its in-memory copy.
             if (gap.fromNanos() <= cutoffNanos && cutoffNanos - CacheKind.NEAR_CACHE_LEASE.toNanos() <= gap.toNanos()) {
                 cutoffNanos = gap.fromNanos();
             }
@@ -138,6 +139,7 @@ final class CacheChecker {
                         : "");
     }
 
+    /** Checks the final read of each row, made after all writers had stopped. */
     private Finding findRowsLeftStale() {
         List<Occurrence> violations = new ArrayList<>();
         history.finalStates().forEach((row, finalState) -> {
@@ -161,6 +163,9 @@ final class CacheChecker {
         return finding(Disagreement.LEFT_OLD, history.finalStates().size(), violations);
     }
 
+    /**
+     * Finds reads of a version whose commit had not begun when the read returned. A row's initial version, {@code FIRST}, needs no commit.
+     */
     private Finding findUncommittedReads() {
         Map<Integer, Map<RowVersion, Long>> commitStartNanosByRow = new HashMap<>();
         history.commits()

@@ -22,8 +22,12 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Derives the verdict and the statistics of one cache from its history in a database drill: INVALID if there is a violation or a stuck
- * writer, UNKNOWN if the drill gathered too little evidence, and VALID otherwise. A pure function.
+ * Derives the verdict and the statistics of one database cache from the reads and commits that a drill (a fault-injection test) has
+ * recorded. The verdict is INVALID if the cache broke its <em>promise</em> (its consistency guarantee) or a writer thread never recovered,
+ * UNKNOWN if there is too little evidence, and VALID otherwise. A pure function.
+ *
+ * <p>A {@code Finding} holds one kind of violation ({@code what}), its occurrences ({@code found}), and the number of items checked
+ * ({@code judged}).
  */
 final class CacheJudge {
     /** If more than one in this many calls fails, the cache may have kept its promise by refusing calls. */
@@ -79,10 +83,12 @@ final class CacheJudge {
     private CacheJudge() {}
 
     static CacheResult judge(CacheUnderTest cache, CacheHistory history, Conditions conditions) {
+        // A stale read from a database replica is exempt if its process runs an older release, or if an eventually
+        // consistent cache could reach only that replica.
         ReplicaReadExemption exemption = new ReplicaReadExemption(conditions.olderPod(), conditions.podFaults());
-        // Check three times: as promised; without the exemption for some reads from a database replica; and against
-        // the strictest guarantee. Only the first check decides the verdict. The differences give the numbers of
-        // exempted and of allowed stale reads.
+        // Only the first check decides the verdict; the other two serve the statistics. The second also finds the
+        // exempt reads. The third requires every commit to be visible at once, so it also finds the stale reads that
+        // the promise allows.
         List<Finding> findings = CacheChecker.check(history, cache.promise(), exemption);
         List<Finding> withoutExemptions = CacheChecker.check(history, cache.promise(), ReplicaReadExemption.NONE);
         List<Finding> strict = CacheChecker.check(history, Promise.SINCE_COMMIT, ReplicaReadExemption.NONE);
@@ -223,7 +229,10 @@ final class CacheJudge {
                 inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);
     }
 
-    /** Counts the writes that failed after the outage's recovery deadline and before the next outage. */
+    /**
+     * Counts the writes that failed after writers should have recovered from this database fault ({@code dueNanos}), and before the next
+     * database fault.
+     */
     private static long countLateWriteFailures(DatabaseOutage outage, CacheHistory history, Conditions conditions) {
         long nextOutageNanos = conditions.outages().stream()
                 .mapToLong(DatabaseOutage::fromNanos)

@@ -13,8 +13,10 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The program that runs in each pod (child JVM) of a database drill: one application instance, with readers and writers for every cache
- * under test.
+ * A simulated application instance in a database drill (the fault-injection test of database caches). It runs in a <em>pod</em> (a child
+ * JVM), and has one {@code CacheRun}, with reader and writer threads, for each cache under test.
+ *
+ * <p>The drill calls these methods remotely, in this order: {@code connect}, {@code start}, {@code stopAndDrain}, {@code collectHistories}.
  */
 final class CacheProgram implements PodMain.Program<CacheRun.Status> {
 
@@ -69,7 +71,7 @@ final class CacheProgram implements PodMain.Program<CacheRun.Status> {
         }
     }
 
-    /** Waits until this pod follows the database's replication log for the first cache. */
+    /** Waits until this pod reads the database's replication log, from which it invalidates the first cache. */
     void awaitFollowing() throws InterruptedException {
         new Waiter(System::nanoTime).await(runs.get(0)::isFollower, Duration.ofMinutes(1), "a follower");
     }
@@ -83,6 +85,8 @@ final class CacheProgram implements PodMain.Program<CacheRun.Status> {
     void start(long originNanos, List<String> tags) throws Exception {
         this.originNanos = originNanos;
         for (CacheRun run : runs) {
+            // The probes measure, for each shard, the periods in which a Redis failover may have lost cache
+            // invalidations.
             run.addGapProbes(tags);
         }
         runs.forEach(CacheRun::start);

@@ -29,8 +29,12 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs one cache under test in one pod (child JVM) of a database drill: connects it, runs its reader and writer threads, and collects their
- * records. It ends with the pod.
+ * Runs the workload of one cache in one <em>pod</em> (a child JVM that acts as an application instance) of a database drill, the
+ * fault-injection test of database caches. Reader threads read rows through the cache, while writer threads update them in the database.
+ * All calls are recorded, so that the drill can search them for stale reads.
+ *
+ * <p>The order of calls is {@code addGapProbes}, {@code start}, {@code stop}, {@code drain}, {@code collectHistory}. Resources are released
+ * only when the pod exits.
  */
 final class CacheRun {
 
@@ -38,8 +42,9 @@ final class CacheRun {
      * The counters that all readers and writers share.
      *
      * @param reads rows that were read
-     * @param lastTransactionId no two pods use the same ID
-     * @param claimedReplicaLoads how many of the cache's counted loads from a database replica were attributed to a call
+     * @param lastTransactionId the last ID that this pod assigned; no two pods use the same ID
+     * @param claimedReplicaLoads the cache counts its loads from a database replica; this is how many of them the readers have matched to
+     *     their own reads
      */
     record Counters(
             LongAdder calls,
@@ -155,9 +160,10 @@ final class CacheRun {
                     },
                     DatabaseWorkload.READS_PER_SECOND);
         }
-        // The current Lockstep release evicts pooled connections to a former database primary. The writer must do so
-        // itself with a conventional cache (a control), with an older release, and with a cache that follows the
-        // replication log, which writers never call.
+        // After a database failover, pooled connections to the former primary must be evicted. The current Lockstep
+        // release does that when a writer calls it. The writer must do it itself in three cases: the cache is not
+        // Lockstep's (isControl), the release is older, or the cache is invalidated from the replication log
+        // (isFollowed), so writers never call it.
         boolean evictOnFailure = definition.isControl() || olderRelease != null || definition.isFollowed();
         for (int i = 0; i < DatabaseWorkload.WRITERS; i++) {
             CacheWriter writer = new CacheWriter(
@@ -193,13 +199,15 @@ final class CacheRun {
                 cache.afterCommit(warmUpChange);
             }
         }
+        // Fill the cache. The rows are split among three variants: plain, with a near cache, and with refresh-ahead.
         for (CacheKind kind : CacheKind.values()) {
             cache.getAll(kind.filterRows(ItemTable.ALL_ROWS));
         }
     }
 
     private void addWorker(Call call, int perSecond) {
-        // golden-ratio spacing, so that some transactions overlap
+        // Offset each thread's calls by a fraction of its period. The golden ratio spaces them unevenly, so some
+        // transactions overlap.
         double phaseOffset = (threads.size() * DatabaseWorkload.PODS + pod) * 0.618 % 1;
         Semaphore wakeUp = new Semaphore(0);
         wakeUpSignals.add(wakeUp);
@@ -282,7 +290,7 @@ final class CacheRun {
         stopped = true;
     }
 
-    /** Returns when nothing is left to do after the last commit, or the time for that is up. */
+    /** Waits, with a timeout, for the threads to end and for the cache's pending work. Then collects the probes' results. */
     void drain() throws InterruptedException {
         Waiter waiter = new Waiter(nanoClock);
         if (!waiter.tryAwait(() -> threads.stream().noneMatch(Thread::isAlive), CALL_TIMEOUT)) {

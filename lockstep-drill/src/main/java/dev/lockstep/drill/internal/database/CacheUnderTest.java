@@ -25,7 +25,9 @@ record CacheUnderTest(
     enum Promise {
         /** From when the commit has returned. */
         SINCE_COMMIT,
-        /** From when the writer has notified the cache, and the lease of a near cache has run out. */
+        /**
+         * From when the writer has invalidated the cache. A near (in-process) cache may serve the old value for its lease time beyond that.
+         */
         SINCE_NOTIFIED,
         /** From when the staleness bound has passed since the commit. */
         AFTER_BOUND;
@@ -69,8 +71,8 @@ record CacheUnderTest(
 
     /** The caches that a drill with this setup runs, Lockstep's first. */
     static List<CacheUnderTest> of(DatabaseSetup setup) {
-        // In follow mode, FOLLOWED replaces Lockstep's two writer-invalidated caches. The conventional caches run only
-        // if requested.
+        // If follow() is set, the log-invalidated cache replaces Lockstep's two writer-invalidated caches. The
+        // conventional caches run only if controls() is set.
         Stream<CacheUnderTest> selected =
                 all().stream().filter(cache -> cache.isControl() ? setup.controls() : !setup.follow());
         return (setup.follow() ? Stream.concat(Stream.of(FOLLOWED), selected) : selected).toList();
@@ -116,6 +118,7 @@ record CacheUnderTest(
         return settings(writerDescription, kind -> ReadThroughAdapter.spec(agreement, kind));
     }
 
+    /** Describes a strategy for the report: what its writers do, and one line for each variant (plain, near cache, refresh-ahead). */
     private static List<String> settings(String writerDescription, Function<CacheKind, CacheSpec<String>> specs) {
         Stream<String> caches = Arrays.stream(CacheKind.values())
                 .map(kind -> kind.filterRows(ItemTable.ALL_ROWS).size() + " rows: " + specs.apply(kind));

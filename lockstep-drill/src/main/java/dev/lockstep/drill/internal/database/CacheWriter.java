@@ -19,8 +19,11 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * A writer of the database drill: updates cached rows in transactions, some of which fail on purpose, and records the commits. One thread
- * writes. Any thread may fetch the records, which are accurate even while the writer is stuck.
+ * A writer in a database drill (the fault-injection test of database caches). It updates rows in transactions, calls the cache before and
+ * after each commit, and records the times of the commit so that stale reads can be identified. Some transactions simulate a crash just
+ * before or after the commit.
+ *
+ * <p>One thread writes. Any thread may fetch the records, which are accurate even while the writer is stuck.
  */
 final class CacheWriter {
     private static final long RETRY_DELAY_MILLIS = 100;
@@ -68,6 +71,7 @@ final class CacheWriter {
     void write() throws InterruptedException {
         Transaction plan = workload.nextTransaction();
         long startNanos = nanoClock.getAsLong();
+        // The end time stays NEVER until the transaction has finished.
         transactions.add(new Span(startNanos, CacheHistory.NEVER));
         while (!attempt(plan)) {
             if (stopped.getAsBoolean()) {
@@ -97,6 +101,7 @@ final class CacheWriter {
                 throw e;
             }
         } catch (Exception e) {
+            // The final false marks the failed call as a write.
             counters.recordFailure(new Failure(nanoClock.getAsLong(), CacheRun.describeFailure(e), false));
             return false;
         }
@@ -124,7 +129,7 @@ final class CacheWriter {
         connection.commit();
         long endedNanos = nanoClock.getAsLong();
         commits.put(transactionId, commitRecords(newVersions, invokedNanos, endedNanos, CacheHistory.NEVER));
-        // The remaining outcome simulates a writer that dies before it invalidates the cache.
+        // Otherwise the outcome is WRITER_DIED, which skips the invalidation to simulate a crash after the commit.
         if (plan.outcome() == Outcome.COMPLETED) {
             connection.close();
             cache.afterCommit(plan.changed());

@@ -35,8 +35,16 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /**
- * One run of a database drill: starts Redis, the database and the pods (child JVMs that use the caches), injects faults into all three, and
- * checks each cache's history. Caches are identified by index; the index after the last stands for the baseline writers, which use no
+ * One run of a database drill, which tests that Redis caches stay consistent with their database under faults. Its steps are:
+ *
+ * <ol>
+ *   <li>Start Redis, the database and the <em>pods</em> (child JVMs whose reader and writer threads use the caches).
+ *   <li>Inject overlapping faults into all three. {@code FaultLoop} injects the Redis faults.
+ *   <li>Inject <em>isolated</em> database faults, with no other fault active, and check that the writers recover.
+ *   <li>Run briefly without faults to measure performance, then check the recorded reads.
+ * </ol>
+ *
+ * <p>Caches are identified by index. The extra index {@code cachesUnderTest.size()} stands for the <em>baseline</em> writers, which use no
  * cache.
  */
 public final class DatabaseExecution implements AutoCloseable {
@@ -83,7 +91,7 @@ public final class DatabaseExecution implements AutoCloseable {
         podInjector = new PodFaultInjector(plan, context, listener);
     }
 
-    /** Drills Lockstep's caches, and the controls if the settings have them. */
+    /** Runs the drill on Lockstep's caches and, if the settings request it, on conventional caches for comparison. */
     public static DatabaseResult run(DatabaseDrillSettings settings, DrillListener listener)
             throws InterruptedException {
         return run(settings, CacheUnderTest.of(settings.database()), listener);
@@ -112,6 +120,8 @@ public final class DatabaseExecution implements AutoCloseable {
     private DatabaseResult execute() throws InterruptedException {
         listener.onPhase("connecting caches");
         String redisUri = servers.deployment().uri();
+        // The last argument adds a pod that only reads the database's replication log, so that KILL_FOLLOWER can kill
+        // it.
         pods.connect(
                 database,
                 redisUri,
@@ -201,6 +211,10 @@ public final class DatabaseExecution implements AutoCloseable {
         return inconclusiveReason == null && Arrays.stream(stuckWritersByCache).sum() == 0;
     }
 
+    /**
+     * Records the current transaction counts for each Lockstep cache and for the baseline. Recovery is measured as progress from these
+     * counts.
+     */
     private Map<Integer, WriterRecovery> startRecoveryTracking() {
         Map<Integer, WriterRecovery> recoveryByCache = new LinkedHashMap<>();
         pods.lockstepCaches()
@@ -233,7 +247,7 @@ public final class DatabaseExecution implements AutoCloseable {
         servers.reportProgress(lengthNanos, pods::calls);
     }
 
-    /** Lists the keys on the servers, so that slot moves include a cache's bookkeeping keys. */
+    /** Returns the slots of all keys in Redis, including the caches' internal keys. Faults choose the slots to move from this set. */
     private Set<Integer> keySlots() {
         Set<Integer> slots = new TreeSet<>();
         for (LocalServer primary : servers.deployment().primaries()) {
@@ -245,8 +259,8 @@ public final class DatabaseExecution implements AutoCloseable {
     }
 
     /**
-     * Finds a hash tag in each shard for the heartbeat key that detects lost invalidations. Its slot must never move, so it lies outside
-     * the ranges around the caches' keys that slot moves cover.
+     * Finds one hash tag per shard. The pods write heartbeats under these tags, to detect which writes a failover has lost. A tag's slot
+     * must never move, so it lies more than {@code SLOT_RADIUS} from every key slot, beyond the reach of slot moves.
      */
     private List<String> probeHashTags(Set<Integer> keySlots) {
         return IntStream.range(0, servers.observed().shardCount())
@@ -265,6 +279,7 @@ public final class DatabaseExecution implements AutoCloseable {
     private DatabaseResult judge(FaultLoop faultLoop, String databaseVersion, long faultsEndNanos, long endNanos) {
         boolean hasOlderRelease = settings.database().olderRelease() != null;
         List<FaultWindow> windows = faultLoop.windows(endNanos);
+        // staleAddresses() lists the periods in which a pod's database address still led to a former primary.
         List<PodFault> podFaults = Stream.concat(podInjector.faults().stream(), database.staleAddresses().stream())
                 .sorted(Comparator.comparingLong(PodFault::fromNanos))
                 .toList();
@@ -320,6 +335,7 @@ public final class DatabaseExecution implements AutoCloseable {
                 podFaults);
     }
 
+    /** Computes, for each database fault, when the baseline writers and each Lockstep cache's writers had recovered. */
     private List<DatabaseOutage> outages(List<FaultWindow> redisFaults, List<PodFault> podFaults, long endNanos) {
         List<Span> otherFaults = Stream.concat(
                         redisFaults.stream().map(fault -> new Span(fault.fromNanos(), fault.settledNanos())),

@@ -16,8 +16,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Injects the database faults of a drill (a fault-injection test). First come the <em>overlapping</em> faults, one during every second
- * Redis fault. When all other faults are over, two <em>isolated</em> faults follow.
+ * Injects the database faults of a drill (a fault-injection test), such as a restart or a switchover. First come the <em>overlapping</em>
+ * faults, each planned to coincide with a Redis fault. When all other faults are over, two <em>isolated</em> faults follow, which show how
+ * fast the workload's writers recover from a database fault alone.
  *
  * <p>The kinds of faults are used round-robin. Each fault runs on its own thread, because the drill's thread must keep handling the Redis
  * faults.
@@ -106,7 +107,7 @@ final class DatabaseFaultInjector implements AutoCloseable {
                 task -> new Thread(task, "drill-database-fault").start());
     }
 
-    /** The injected faults; empty if one failed, since that may have held up any writer. */
+    /** The completed faults, for measuring recovery times. Empty if any injection failed, because the times would then be meaningless. */
     List<InjectedFault> injectedFaults() {
         return failureReason == null ? injectedFaults : List.of();
     }

@@ -12,12 +12,16 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The fault schedule of a database drill, derived only from its settings. A <em>pod</em> is a child JVM that uses the caches. The
- * <em>gate</em> is a row in the database that a writer closes when it cannot reach Redis, so that all pods bypass the cache.
+ * The fault schedule of a database drill (the fault-injection test of database caches), derived only from its settings. Faults hit Redis,
+ * the database, or a <em>pod</em> (a child JVM that uses the caches).
  *
- * @param redisSchedule the Redis faults, which begin after the first pod fault
- * @param databaseFaults the kinds of database faults, in the order in which they take turns
- * @param overlaps when those are injected during the Redis faults
+ * <p>The first cut between a pod and Redis tests the <em>gate</em>: a database row that all pods poll. A writer that cannot reach Redis to
+ * invalidate a value closes the gate, so that all pods bypass the cache.
+ *
+ * @param redisSchedule the Redis faults, which begin after that cut
+ * @param databaseFaults the kinds of database faults, used round-robin
+ * @param overlaps when the database faults are injected, relative to the Redis faults
+ * @param podSteps the pod faults
  */
 record DatabasePlan(
         Schedule redisSchedule, List<DatabaseFault> databaseFaults, List<Overlap> overlaps, List<PodStep> podSteps) {
@@ -35,9 +39,11 @@ record DatabasePlan(
     private static final Duration FIRST_CUT_DURATION = Duration.ofSeconds(2);
 
     /**
-     * How long the read burst starts before a pod is cut off from Redis. In the burst, the other pod stops writing and reads more often, to
-     * expose stale reads. The lead is needed because a pod polls the gate every 20 ms for 3 s after a slow invalidation, and that polling
-     * must have ended when the gate closes.
+     * How long before one pod is cut off from Redis the other pod begins its read burst, in which it stops writing and reads more often to
+     * expose stale values.
+     *
+     * <p>After a slow invalidation, a pod polls the gate every 20 ms for 3 s. The other pod must stop writing early, so that this fast
+     * polling has ended when the gate closes.
      */
     static final long READ_BURST_LEAD_NANOS = 2_300_000_000L;
 
@@ -60,7 +66,7 @@ record DatabasePlan(
                 .toList();
     }
 
-    /** Any six consecutive seeds cover all orders of three kinds. */
+    /** Orders the kinds of database faults by the seed. With three kinds, six consecutive seeds cover all permutations. */
     private static List<DatabaseFault> orderDatabaseFaults(Set<DatabaseFault> faults, long seed) {
         List<DatabaseFault> order = new ArrayList<>(faultsTargeting(Target.DATABASE, faults));
         Collections.rotate(order, Math.floorMod(seed, 6));
@@ -71,8 +77,8 @@ record DatabasePlan(
     }
 
     /**
-     * Plans a database fault during every second Redis fault. Even seeds use the even indexes and odd seeds the odd ones, because the first
-     * Redis fault is always of the same kind.
+     * Plans a database fault during every second Redis fault. The seed's parity selects the even or the odd indexes. Otherwise the overlap
+     * would always hit the first Redis fault, whose kind never varies.
      */
     private static List<Overlap> planOverlaps(int redisFaultCount, long seed) {
         // The workload serves only as a random generator; -2 selects a sequence that no thread uses.
@@ -121,6 +127,8 @@ record DatabasePlan(
             // Only the initial cut from Redis starts at READ_BURST_LEAD_NANOS, and it has a fixed duration.
             long durationNanos =
                     (atNanos == READ_BURST_LEAD_NANOS ? FIRST_CUT_DURATION : workload.nextPodFaultDuration()).toNanos();
+            // This fault cuts the pods off from the replication log. It must outlast the staleness that the cache is
+            // allowed.
             if (kinds.get(i % kinds.size()) == DatabaseFault.CUT_FOLLOWERS) {
                 durationNanos += LogFollowingAdapter.STALENESS_BOUND.toNanos();
             }

@@ -17,9 +17,10 @@ final class DatabaseWorkload {
     static final int CONNECTIONS = 5;
     static final int READS_PER_SECOND = 25;
     /**
-     * While one pod is cut off from Redis, the other pod reads this many times as often, and does not write. The aim is to catch a writer
-     * that commits too soon after closing the gate. The resulting stale values are visible only until the other pod next reads the gate, so
-     * that pod must read often, and must avoid writes, which read the gate at once.
+     * While one pod is cut off from Redis, the other pod reads this many times as often, and does not write.
+     *
+     * <p>The aim is to catch a writer that closes the gate, but commits before the other pod has noticed. That pod would serve stale values
+     * only until it next checks the gate, so it must read often. It must not write, because a write checks the gate at once.
      */
     static final int READ_BURST_FACTOR = 4;
 
@@ -29,7 +30,7 @@ final class DatabaseWorkload {
     /** How long the caches are used after the last fault. Their speed is measured in this period, when the JVM is warm. */
     static final Duration STEADY_STATE_DURATION = Duration.ofSeconds(4);
 
-    /** One load in this many takes over a second, which is longer than a process trusts its last read of the gate. */
+    /** One in this many cache loads takes over a second, so that it outlasts the validity of the pod's last check of the gate. */
     private static final int LOADS_PER_SLOW_LOAD = 400;
 
     private static final int HOT_ROWS = 8;
@@ -89,7 +90,7 @@ final class DatabaseWorkload {
         return random.nextBoolean() ? random.nextInt(HOT_ROWS) : random.nextInt(ItemTable.ROW_COUNT);
     }
 
-    /** The rows to read at once: usually one. They are all of one {@link CacheKind}. */
+    /** The rows of the next read: usually one. All rows of a bulk read belong to one cache variant (plain, near cache or refresh-ahead). */
     List<Integer> rowsToRead() {
         if (random.nextInt(20) != 0) {
             return List.of(nextRow());

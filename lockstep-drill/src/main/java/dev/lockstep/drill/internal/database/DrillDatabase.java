@@ -41,8 +41,9 @@ final class DrillDatabase implements AutoCloseable {
     private static final Duration STALE_ADDRESS_DURATION = Duration.ofSeconds(3);
 
     /**
-     * How long commits are held: already in the replication log, but not yet visible. This tests whether a cache that follows the log
-     * invalidates too early. It is shorter than that cache's staleness bound, because expiring values would hide the bug.
+     * How long a fault holds commits in the state where they are in the replication log, but not yet visible to queries. A cache that is
+     * invalidated from the log could then reload the old row and keep it. The hold is shorter than that cache's staleness bound, because
+     * expiring values would hide such a bug.
      */
     private static final Duration COMMIT_HOLD_DURATION = Duration.ofSeconds(1);
 
@@ -113,6 +114,8 @@ final class DrillDatabase implements AutoCloseable {
 
     private void createTables() {
         try {
+            // CachedDatabase.migration() returns the DDL of Lockstep's own tables. It is called by reflection, so that
+            // an older release can supply it in a test of a rolling upgrade.
             Class<?> release =
                     olderRelease == null ? CachedDatabase.class : olderRelease.classFor(CachedDatabase.class);
             String script = Reflection.call(release, "migration", DataSources.unpooled(pair.url()))
@@ -124,6 +127,8 @@ final class DrillDatabase implements AutoCloseable {
                 statements.addAll(
                         List.of(table(cache).createTableSql(), table(cache).insertRowsSql()));
             }
+            // follow() means that the cache is invalidated from the replication log, for which PostgreSQL needs a
+            // publication.
             if (setup.follow() && !pair.primary().isMysql()) {
                 statements.add("create publication lockstep for table " + ItemTable.FOLLOWED_TABLE);
             }
@@ -137,6 +142,7 @@ final class DrillDatabase implements AutoCloseable {
         return cachesUnderTest.get(cache).table(cache, pair.primary().isMysql());
     }
 
+    /** The libraries that pods need to read the binlog of MySQL or MariaDB; empty if they do not read it. */
     List<Path> extraPodJars() {
         return setup.follow() && setup.driver() != null ? BinlogJars.findNextTo(setup.driver()) : List.of();
     }
@@ -191,7 +197,7 @@ final class DrillDatabase implements AutoCloseable {
         try (Connection connection = connectToPrimary()) {
             return table(cache).loadAll(connection);
         } catch (SQLException e) {
-            return Map.of(); // the judge counts the missing rows as unread
+            return Map.of(); // the missing rows make the drill's result inconclusive
         }
     }
 
@@ -199,7 +205,7 @@ final class DrillDatabase implements AutoCloseable {
         return pair;
     }
 
-    /** Returns when the database accepts the writes of every pod again. */
+    /** Promotes the replica, and returns when the database accepts the writes of every pod again. */
     void switchOver(long seed, LongSupplier nanoClock) {
         if (setup.faults().contains(DatabaseFault.STALE_ADDRESS) && setup.pgpoolBin() == null) {
             switchOverWithStaleRoute(chooseStalePod(seed), nanoClock);

@@ -19,8 +19,11 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs Lockstep's database caches from an older release through reflection, to simulate a process that a rolling upgrade has not replaced
- * yet. It mirrors {@link ReadThroughAdapter}.
+ * Runs Lockstep's database caches from an older release in a fault-injection test, to simulate a process that a rolling upgrade has not
+ * replaced yet. It makes the same calls as {@code ReadThroughAdapter}, but by reflection.
+ *
+ * <p>{@code release} is the class loader of the older jar, and {@code classFor} returns its version of a class. {@code call(target, name,
+ * arguments)} invokes a method, which is static if the target is a class.
  */
 final class OlderReleaseAdapter implements CacheAdapter {
     private final OlderRelease release;
@@ -81,6 +84,7 @@ final class OlderReleaseAdapter implements CacheAdapter {
         ReadThroughAdapter.retryUntilAccepted(() -> call(changes(changed), "afterCommit"));
     }
 
+    /** Builds the older release's {@code Changes}: the keys that a transaction invalidates. {@code addAll} invalidates a whole cache. */
     private Object changes(ChangedRows changed) throws Exception {
         Object changes = release.classFor(Changes.class).getConstructor().newInstance();
         for (Map.Entry<CacheKind, Object> cache : caches.entrySet()) {

@@ -21,8 +21,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Controls the pods (child JVMs) of a database drill, and aggregates their results. Each pod runs every cache. Caches are identified by
- * index; the last index stands for the baseline writers, which use no cache. Not thread-safe, except for {@link #wakeWorkers}.
+ * Controls the <em>pods</em> of a database drill (the fault-injection test of database caches), and aggregates their results. A pod is a
+ * child JVM that acts as an application instance, with reader and writer threads for every cache. Lambdas passed to a pod run in that JVM.
+ *
+ * <p>Caches are identified by index. The extra index {@code caches.size()} stands for the <em>baseline</em> writers, which use no cache.
+ * Not thread-safe, except for {@code wakeWorkers}.
  */
 final class Pods implements AutoCloseable {
     /** The pod that runs the older release, if there is one. It starts first, as in a rolling upgrade. */
@@ -37,7 +40,7 @@ final class Pods implements AutoCloseable {
     /** A small JVM suffices, because the threads of a pod mostly wait. */
     private static final String[] SMALL_JVM_OPTIONS = {"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xms32m"};
 
-    /** A pod with fewer hits proves nothing, even if the other has many. */
+    /** The cache hits that each pod needs for a conclusive result. A pod that rarely hits the cache can hardly show stale reads. */
     private static final int MIN_HITS_PER_POD = 200;
 
     private final List<CacheUnderTest> caches;
@@ -60,7 +63,7 @@ final class Pods implements AutoCloseable {
         for (int number = 1; number <= DatabaseWorkload.PODS; number++) {
             pods.add(new Pod<>(number, CacheProgram.class, jars, SMALL_JVM_OPTIONS));
         }
-        if (hasFollower) { // first, so that it becomes one of the two active log followers
+        if (hasFollower) { // start it first, because only two pods read the log at a time
             follower = new Pod<>(FOLLOWER_POD, CacheProgram.class, jars, SMALL_JVM_OPTIONS);
             CacheProgram.Setup setup = database.podSetup(FOLLOWER_POD, seed, redisUri);
             Pod.await(follower.execute(program -> program.connect(setup)));
@@ -154,7 +157,7 @@ final class Pods implements AutoCloseable {
         return sum(0, Status::calls);
     }
 
-    /** Call this several times a second. */
+    /** Records each cache's running totals of reads and hits. Call this several times a second. */
     void sample(long nowNanos) {
         for (int cache = 0; cache < caches.size(); cache++) {
             samples.get(cache).add(new Sample(nowNanos, sum(cache, Status::reads), counts(cache)));

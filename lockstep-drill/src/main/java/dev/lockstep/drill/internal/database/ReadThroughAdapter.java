@@ -21,8 +21,9 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The database drill's adapter for Lockstep's caches: a {@link ReadThrough} of each {@link CacheKind}, used as documented. The
- * {@link Agreement} is their consistency level.
+ * Lets a database drill (a fault-injection test) use Lockstep's read-through caches, as an application would. The test rows are split among
+ * three caches, one for each {@code CacheKind}: plain, with a near cache, and with refresh-ahead. The {@code Agreement} is their
+ * consistency level.
  */
 class ReadThroughAdapter implements CacheAdapter {
     private static final long RETRY_DELAY_MILLIS = 20;
@@ -88,6 +89,7 @@ class ReadThroughAdapter implements CacheAdapter {
         });
     }
 
+    /** Collects the cache keys that a transaction invalidates. */
     private Changes changes(ChangedRows changed) {
         Changes changes = new Changes();
         caches.forEach((kind, cache) -> {

@@ -13,12 +13,14 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Computes when the writer threads of a drill had recovered from each database fault. A pure function. These times depend on the machine's
- * load, so they are only reported, and do not affect the verdict.
+ * Computes when the writer threads of a drill (a fault-injection test) had recovered from each database fault. A pure function. These times
+ * depend on the machine's load, so they are only reported, and do not affect the verdict.
  *
- * <p>Writers have recovered when each has completed two transactions since the database accepted writes again, and none stalls for more
- * than two seconds from then until the next fault. Writers with a cache should recover within two seconds of the baseline writers, which
- * use none. A fault of Redis or of an application process may block only writers with a cache, so their two seconds begin when it is over.
+ * <p>Writers have <em>resumed</em> when each has completed two transactions since the database accepted writes again. They have
+ * <em>recovered</em> when, in addition, no transaction stalls for more than two seconds ({@code RecoveryLimit.NANOS}) until the next fault.
+ *
+ * <p>Writers with a cache should recover within two seconds of the <em>baseline</em> writers, which use no cache. If another fault
+ * intervenes, the two seconds begin when that fault is over. A Redis fault, for example, blocks only the writers with a cache.
  */
 final class RecoveryChecker {
     static final int REQUIRED_TRANSACTIONS = 2;
@@ -101,7 +103,10 @@ final class RecoveryChecker {
         return new Span(fromNanos, endNanos);
     }
 
-    /** When the last transaction ended that was stalled for longer than the recovery limit within the period; 0 if there was none. */
+    /**
+     * Returns the end time of the last stalled transaction, or 0 if there was none. A transaction is stalled if it ran for longer than the
+     * recovery limit within the quiet period.
+     */
     private static long lastStallEndNanos(List<WriterTimeline> writers, Span quietPeriod) {
         return writers.stream()
                 .flatMap(writer -> writer.transactions().stream())

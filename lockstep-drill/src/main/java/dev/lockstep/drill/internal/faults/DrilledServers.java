@@ -39,12 +39,19 @@ public final class DrilledServers implements AutoCloseable {
 
     private final LongSupplier nanoTime;
     private final DrillListener listener;
+    /** The node roles and failovers that the poller has seen. */
     private final ObservedShards observed;
+
     private final ServerPoller poller;
+    /** Moves a replica back to its own shard after Redis Cluster has attached it to another shard. */
     private final StrayReplicas strayReplicas;
+    /** The history of which shard owned which slot. */
     private final SlotPlacement placement;
+
     private final Map<String, CallCount> lastReportedCounts = new HashMap<>();
+    /** The simulated proxy or managed service in front of the servers; null if clients connect without it. */
     private @Nullable SimulatedEndpoints endpoints;
+
     private volatile long originNanos;
     private long lastProgressNanos;
 
@@ -106,7 +113,7 @@ public final class DrilledServers implements AutoCloseable {
         return endpoints.uris();
     }
 
-    /** Sets the drill's clock to zero, just before the first call. */
+    /** Sets the drill's clock to zero, just before the workload's first call. */
     public void startClock() {
         originNanos = nanoTime.getAsLong();
     }

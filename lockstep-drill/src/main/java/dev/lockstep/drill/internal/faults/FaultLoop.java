@@ -16,13 +16,21 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Executes a drill's fault schedule. Each fault is <em>injected</em> when it is due and the deployment can tolerate it, <em>healed</em>
- * after its duration, and <em>settled</em> once the deployment has recovered. One thread calls {@link #tick} every few milliseconds with
- * the current time.
+ * Executes the fault schedule of a drill (a fault-injection test on local Redis servers). One thread calls {@code tick} every few
+ * milliseconds. Each fault passes three steps:
+ *
+ * <ol>
+ *   <li>It is <em>injected</em> when it is due and the deployment can tolerate it. For example, a primary is killed.
+ *   <li>It is <em>healed</em> when its duration is over and it has taken effect. The node is restarted after the failover.
+ *   <li>It is <em>settled</em> when the deployment has recovered, and the workload has made enough Redis calls to expose any damage.
+ * </ol>
+ *
+ * <p>A fault's <em>window</em> is the time from injection to settling. An <em>application pause</em> is a fault that freezes the client
+ * JVM.
  */
 public final class FaultLoop {
 
-    /** Fewer calls during a fault prove nothing about it. The affected shard must get its share of them. */
+    /** The number of workload calls that a fault's window needs for a conclusive result. The affected shard must get its share of them. */
     public static final int MIN_CALLS_PER_FAULT = 200;
 
     private static final long TIMEOUT_NANOS = 60_000_000_000L;
@@ -39,6 +47,7 @@ public final class FaultLoop {
         long healedNanos = -1;
 
         long callCountAtHealing;
+        /** Whether an observer keeps the window open, because it contains too few calls so far. */
         boolean needsMoreCalls;
 
         ActiveFault(FaultRun run, long startNanos) {
@@ -174,7 +183,7 @@ public final class FaultLoop {
         progressLog.accept(describe(fault));
     }
 
-    /** If a pause is to begin just before another fault, it waits until that fault can begin too. */
+    /** Whether this step is an application pause that is scheduled together with the next fault, and that fault cannot begin yet. */
     private boolean mustWaitForNextStep(Schedule.Step step) {
         return step.fault().kind() == FaultKind.PAUSE_APP
                 && pendingSteps.stream()
@@ -197,6 +206,8 @@ public final class FaultLoop {
         ObservedShard observedShard = observed.shard(shard);
         boolean disruptsClusterPrimary = observed.shardCount() > 1 && fault.has(Trait.DISRUPTS_PRIMARY);
         boolean needsReplica = disruptsClusterPrimary || fault.definition().target() == Target.REPLICA;
+        // INCLUDES_REPLICA takes down a replica together with the primary, so a second replica must be there to take
+        // over.
         int requiredReplicas = fault.has(Trait.INCLUDES_REPLICA) ? 2 : needsReplica ? 1 : 0;
         if (observedShard.nodes(NodeLane.State.REPLICA).size() < requiredReplicas) {
             return false; // in the middle of a failover none may be in sync

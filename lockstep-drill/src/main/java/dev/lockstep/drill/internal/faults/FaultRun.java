@@ -12,13 +12,19 @@ import java.util.concurrent.CompletionException;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** One injected fault of a drill, with the servers that it targets and the action that heals it. {@link FaultTable} defines the actions. */
+/**
+ * One execution of a fault in a drill (a fault-injection test on local Redis servers). It picks the affected servers, and passes itself to
+ * the fault's action from {@code FaultTable}. That action, such as killing {@code server()}, returns the action that heals the fault, such
+ * as a restart.
+ */
 final class FaultRun {
 
     private final FaultContext context;
     private final Fault fault;
     private final int shard;
+    /** The shard's node roles and changes of primary, as seen by polling the servers. */
     private final ObservedShard observedShard;
+
     private final int primaryChangesAtStart;
     private final List<LocalServer> servers = new ArrayList<>();
     private volatile @Nullable String customTargetName;
@@ -148,6 +154,7 @@ final class FaultRun {
         return failure instanceof CompletionException && failure.getCause() != null ? failure.getCause() : failure;
     }
 
+    /** Describes the fault's target for the report, with any latency that the fault adds. */
     String targetName() {
         ObservedShards observed = context.observed();
         if (customTargetName != null || servers.isEmpty()) {

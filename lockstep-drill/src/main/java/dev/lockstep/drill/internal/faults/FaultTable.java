@@ -17,16 +17,18 @@ import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Defines each {@link FaultKind} of a drill: its target, its duration, how it is injected and healed, and its traits.
+ * Defines each kind of fault that a drill (a fault-injection test) can inject into local Redis servers: its target, its duration, how it is
+ * injected and healed, and its traits. A drill's <em>schedule</em> draws faults at random from a seed. A {@code Link} is the proxied
+ * network path between two parties, which can be cut or delayed.
  *
- * <p>To add a fault, give it a constant at the end of {@code FaultKind}, and a row in {@link #of}. No other source file changes:
+ * <p>To add a fault, add a constant at the end of {@code FaultKind}, and a row in {@code of}. No other source file changes:
  *
  * <ul>
  *   <li>{@code --faults} accepts its id, and the reports use its texts.
- *   <li>The default faults are fixed lists, so it is not among them, and every seed keeps its schedule.
- *   <li>It joins {@code --faults all} and the database drill, unless it is {@link Trait#CLIENT_DRILL_ONLY}.
- *   <li>Schedules and checkers know it only by its traits, so give it each one that applies. Without any, only a {@link Trait#COMPANION}
- *       fault or a slot move overlaps it in its shard.
+ *   <li>It does not become a default fault, so every seed keeps its schedule.
+ *   <li>It joins {@code --faults all} and the database drill, unless it is {@code CLIENT_DRILL_ONLY}.
+ *   <li>Schedules and checkers know a fault only by its traits, so list all that apply. A fault without traits can be overlapped in its
+ *       shard only by a {@code COMPANION} fault or a slot move.
  * </ul>
  */
 public final class FaultTable {
@@ -221,6 +223,7 @@ public final class FaultTable {
             case GUARDED_EMPTY_PRIMARY ->
                 row("primary loses its data", Target.PRIMARY, NO_TIME, FaultTable::restartGuarded)
                         .with(Trait.DISRUPTS_PRIMARY, Trait.SPARES_REPLICAS, Trait.EXCLUSIVE, Trait.CLIENT_DRILL_ONLY);
+            // The same action as EMPTY_PRIMARY, but here the loss of confirmed writes counts as a violation.
             case UNGUARDED_EMPTY_PRIMARY ->
                 row("primary loses its data", Target.PRIMARY, NO_TIME, FaultTable::restartEmpty)
                         .with(Trait.DISRUPTS_PRIMARY, Trait.EXCLUSIVE, Trait.CLIENT_DRILL_ONLY);
@@ -285,7 +288,7 @@ public final class FaultTable {
         return run.inBackground(mover::run);
     }
 
-    /** Cuts the border of the target servers: the network links between them and the other side of the partition. */
+    /** Cuts the links between the target servers and all other servers. Clients still reach both sides. */
     private static Runnable isolate(FaultRun run) {
         run.deployment().border(run.servers()).forEach(Link::cut);
         return () -> run.deployment().border(run.servers()).forEach(Link::heal);
@@ -334,7 +337,7 @@ public final class FaultTable {
     private static Runnable loseWrites(FaultRun run) {
         run.inBackground(() -> {
             linksToReplicas(run).forEach(Link::cut);
-            // In steps, so that one pause of this JVM, in which no client writes, does not use up the time.
+            // Sleep in short steps. A single sleep could pass entirely within a JVM pause, in which no client writes.
             for (int step = 0; step < LOSS_STEPS; step++) {
                 LockSupport.parkNanos(LOSS_WINDOW_NANOS / LOSS_STEPS);
             }

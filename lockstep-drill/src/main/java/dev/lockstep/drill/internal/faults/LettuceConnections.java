@@ -61,7 +61,10 @@ public record LettuceConnections(
                 : openSentinel(uri, timeout, resources);
     }
 
-    /** As {@link #open}, for one address, or for two of which the second leads to replicas. */
+    /**
+     * Connects through a simulated proxy or managed service. The first address leads to the primary, and an optional second address to the
+     * replicas.
+     */
     public static LettuceConnections openThroughEndpoint(
             DrillEndpoint endpoint, List<String> addresses, Duration timeout, ClientResources resources) {
         RedisClient client = RedisClient.create(resources);

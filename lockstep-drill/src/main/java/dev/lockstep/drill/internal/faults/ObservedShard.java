@@ -10,9 +10,11 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The drill's own record of one shard's data nodes: the states of each node over time, and the changes of primary.
+ * Records the states of one shard's Redis nodes over time, and the changes of primary. A drill (a fault-injection test) uses this record to
+ * know what happened without relying on the client under test. A {@code NodeLane} is the timeline of one node's states.
  *
- * <p>{@link ServerPoller} passes in the result of each {@code INFO replication} poll; this class reads no clock. Thread-safe.
+ * <p>{@code ServerPoller} passes in the result of each {@code INFO replication} poll; this class reads no clock. In that result,
+ * {@code history()} is {@code master_replid}, and {@code parentHistory()} is {@code master_replid2}. Thread-safe.
  */
 final class ObservedShard {
     private static final class NodeStates {
@@ -74,6 +76,7 @@ final class ObservedShard {
                 return;
             }
             if (primary != null) {
+                // The promotion happened at some time between the node's earlier poll and this reply.
                 changes.add(new PrimaryChange(shard, states.lastPolledNanos, repliedNanos, primary, node));
             }
             primary = node;

@@ -13,8 +13,10 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * The drill's own record of node roles and failovers: one {@link ObservedShard} for each shard, and the shard of each data node. A node
- * never changes its shard, and a new node belongs to the shard of the node that it follows. Thread-safe.
+ * The node roles and failovers that a drill (a fault-injection test) has seen by polling its Redis servers. This class maps each node to
+ * its shard, and passes the node's poll results to the {@code ObservedShard} that keeps that shard's history.
+ *
+ * <p>A node never changes its shard, and a new node belongs to the shard of the primary that it replicates. Thread-safe.
  */
 public final class ObservedShards {
     private final List<ObservedShard> shards;
@@ -47,7 +49,7 @@ public final class ObservedShards {
         nodeByClusterId.put(id, node);
     }
 
-    /** The index of the shard that the client knows by this name; -1 if there is none. */
+    /** The index of the shard that the Lockstep client knows by this name (in a cluster, a prefix of a node ID); -1 if there is none. */
     public int shardNamed(String name) {
         return roles().shardNamed(name);
     }
@@ -103,7 +105,7 @@ public final class ObservedShards {
         return node != null && node.equals(shard(shardOf(node)).primary());
     }
 
-    /** The present or last primary of each shard, or {@code none} where it is not up. */
+    /** The name of each shard's primary, or {@code none} where the primary is not up. */
     List<String> primaries() {
         return shards.stream()
                 .map(observedShard -> observedShard.isPrimaryUp() ? String.valueOf(observedShard.primary()) : "none")

@@ -15,11 +15,20 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The fault schedule of a drill: which faults begin when. It is generated deterministically from a seed.
+ * The fault schedule of a drill (a fault-injection test on local Redis servers): which faults begin when. It is fixed, or generated
+ * deterministically from a seed. Start times are lower bounds, because a fault also waits for recovery from the previous fault.
  *
- * <p>The deployment can recover from every schedule. Faults of one shard's data nodes never overlap. No two primaries of a cluster fail at
- * once, so a majority remains for an election. Only a <em>companion</em> fault overlaps freely: it removes no copy of the data, and leaves
- * a majority of the Sentinels. Times are the earliest possible: a fault waits until the deployment has recovered from the one before.
+ * <p>Overlaps are limited, so that the deployment can always recover:
+ *
+ * <ul>
+ *   <li>Faults of one shard's data nodes do not overlap.
+ *   <li>No two primaries of a cluster fail at once, so a majority remains for an election.
+ *   <li>An <em>exclusive</em> fault, which adds or removes a node or empties a shard, overlaps no other server fault.
+ *   <li>A <em>companion</em> fault, such as a slow replication link, may accompany another fault even in the same shard. It removes no copy
+ *       of the data, and leaves a majority of the Sentinels.
+ * </ul>
+ *
+ * <p>A fault's <em>selector</em> is a number that chooses its shard and server. An <em>application pause</em> freezes the client JVM.
  *
  * @param length the length of the whole drill, from the first call to the last
  */
@@ -60,7 +69,7 @@ public record Schedule(List<Step> steps, Duration length) {
         return List.copyOf(result);
     }
 
-    /** The schedule of the client's drill. */
+    /** Returns the schedule of a client drill: the demo, the fixed default schedule ({@code isStory}), or a random schedule. */
     public static Schedule of(DrillSettings settings) {
         if (settings.isDemo()) {
             return demo();
@@ -110,7 +119,10 @@ public record Schedule(List<Step> steps, Duration length) {
                 Duration.ofSeconds(45));
     }
 
-    /** The replicas lag in turn, because Lettuce keeps reading from one of them, and the drill cannot know which. */
+    /**
+     * The schedule of the demo: each replica lags in turn, and then the primary is killed. Both must lag, because the drill cannot know
+     * from which replica Lettuce reads.
+     */
     public static Schedule demo() {
         return new Schedule(
                 List.of(
@@ -126,7 +138,6 @@ public record Schedule(List<Step> steps, Duration length) {
                 new Fault(FaultKind.SLOW_PRIMARY_REPLICA, Duration.ofSeconds(4), selector, Duration.ofMillis(200)));
     }
 
-    /** Creates a step. The selector is a number that chooses the fault's shard, and its target within the shard. */
     private static Step step(long atMillis, FaultKind kind, long durationMillis, int selector) {
         return new Step(
                 Duration.ofMillis(atMillis),
@@ -225,8 +236,8 @@ public record Schedule(List<Step> steps, Duration length) {
     }
 
     /**
-     * A schedule for caches, which must not serve stale values that a failover brings back. The first fault and every second one after it
-     * lose writes, if that is among the kinds. 20 s have at least two faults.
+     * Draws a schedule for testing caches, where a failover that loses an invalidation brings a stale value back. The first, third, fifth
+     * fault and so on are therefore {@code LOSE_WRITES}, if that kind is enabled. A schedule of 20 s has at least two faults.
      */
     public static Schedule losingWrites(
             DrillSettings.Topology topology, long seed, Duration length, Set<FaultKind> kinds) {

@@ -17,9 +17,11 @@ import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 
 /**
- * Polls every data node for its role about 20 times a second, and reports to {@link ObservedShards}. Less often, it asks every Sentinel for
- * the primary, or every cluster node for its view of the others. Each server has its own thread, so that a frozen server delays no
- * other poll. The polls bypass the proxies, so that link faults do not affect them.
+ * Polls the Redis servers of a drill (a fault-injection test), to record failovers and to decide when the deployment has recovered.
+ *
+ * <p>Every data node is polled for its role about 20 times a second, and {@code ObservedShards} stores the results. The <em>observers</em>
+ * (the Sentinels, or all nodes of a cluster) are polled less often for their view of the topology. Each poll loop has its own thread, so a
+ * frozen server delays no other poll. The polls bypass the proxies that inject network faults.
  */
 public final class ServerPoller implements AutoCloseable {
     private static final long POLL_INTERVAL_NANOS = 50_000_000;

@@ -6,7 +6,10 @@ import dev.lockstep.sync.SyncProgress;
 import java.util.List;
 import java.util.Locale;
 
-/** Renders the timeline of a copy drill as one SVG: the faults, the phase of the copy, its lag, and the write rate. */
+/**
+ * Renders the timeline of a copy drill (the fault-injection test of copying one Redis deployment to another) as one SVG: the faults, the
+ * phase of the copy, its lag, and the write rate.
+ */
 public final class CopyPicture {
     private static final double FAULT_BANDS_TOP = 34;
     private static final double PHASES_TOP = 40;
@@ -58,6 +61,10 @@ public final class CopyPicture {
         return svg.add("</svg>").toString();
     }
 
+    /**
+     * Draws a numbered band for each injected fault ({@code Struck}), from its start until recovery ({@code wholeNanos}). Also draws a
+     * vertical line wherever a copying process was killed.
+     */
     private void drawFaults() {
         for (int i = 0; i < result.struck().size(); i++) {
             CopyResult.Struck injected = result.struck().get(i);

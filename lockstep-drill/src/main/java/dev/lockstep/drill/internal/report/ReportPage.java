@@ -16,7 +16,11 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
 
-/** Builds a drill's report, a self-contained HTML page, by filling the placeholders of the template report.html. */
+/**
+ * Builds the report of a drill (a fault-injection test), a self-contained HTML page, by filling the placeholders of the template
+ * report.html. The page has a verdict, <em>tiles</em> (boxes with key figures), a timeline, a result table, <em>evidence</em> (collapsible
+ * lists of details), and the settings.
+ */
 public final class ReportPage {
 
     private static final int MAX_EVIDENCE_SHOWN = 8;
@@ -104,7 +108,7 @@ public final class ReportPage {
         addDetails("<details>", title, note, lines);
     }
 
-    /** Adds the first occurrences of a broken promise to the evidence, and says how many there are. */
+    /** Adds the first few violations of one guarantee to the evidence, with their total. Does nothing if there are none. */
     public void addFinding(String title, List<String> occurrences, long checkedCount, boolean folded) {
         int count = occurrences.size();
         List<String> lines = new ArrayList<>(occurrences.subList(0, Math.min(count, MAX_EVIDENCE_SHOWN)));

@@ -10,7 +10,12 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
-/** The timeline of a drill as one SVG: the faults, each node's states, and the calls of each client or cache. */
+/**
+ * Renders the timeline of a drill (a fault-injection test) as one SVG. Each Redis node has a <em>lane</em>: a horizontal bar that shows its
+ * states. Below the lanes, each client or cache has a chart of its calls per time bucket. Faults are vertical bands with a numbered badge.
+ *
+ * <p>The {@code data-} attributes and the cursor line {@code hair} are for the report's script, which shows the values under the pointer.
+ */
 public final class TimelinePicture {
     private static final double LANES_TOP = 40;
     private static final double FAULT_BANDS_TOP = 30;
@@ -246,7 +251,7 @@ public final class TimelinePicture {
         svg.add("<path d=\"%s L%.1f %.1fZ\" fill=\"" + fill + "\"/>", path.toString(), TimeAxis.RIGHT, bottom);
     }
 
-    /** Draws failed calls and unconfirmed writes below the axis, and violations above the calls. */
+    /** Draws violations above the chart. Below the axis, draws failed calls, and writes that replicas did not confirm in time. */
     private void drawMarkers(Throughput calls, double top, double bottom) {
         long bucketNanos = bucketMillis() * 1_000_000;
         double width = axis.x(bucketNanos) - TimeAxis.LEFT;

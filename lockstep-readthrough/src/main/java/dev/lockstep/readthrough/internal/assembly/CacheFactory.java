@@ -61,6 +61,7 @@ public final class CacheFactory {
     private final ThreadPoolExecutor refreshExecutor = Refreshes.newExecutor();
     private final List<NearValues<?, ?>> nearCaches = new ArrayList<>();
     private final ChangeLogSettings changeLogSettings;
+    /** Runs the follower, which reads the database's change log and deletes the keys of changed rows. Null until a cache needs it. */
     private @Nullable FollowerSupervisor followerSupervisor;
 
     public CacheFactory(
@@ -77,8 +78,11 @@ public final class CacheFactory {
     }
 
     /**
+     * Builds the components of one cache.
+     *
+     * @param namespace the default prefix of the cache's Redis keys
      * @param loader null if callers load by themselves
-     * @param writerTransactions null if the cache is soon-equal
+     * @param writerTransactions takes writers' database locks, and holds the gate; null if the cache is soon-equal
      */
     public <K, V> CacheComponents<K, V> createCache(
             String name,
@@ -94,8 +98,12 @@ public final class CacheFactory {
         View<String, String> view = redis.primary()
                 .codec(RedisEntries.CODEC)
                 .repairing(neverOlder ? RepairPolicy.IGNORE : RepairPolicy.INVALIDATE);
+        // The Redis commands of readers. The last argument turns off the check of replication IDs, which only the gate
+        // needs.
         RedisEntries entries = new RedisEntries(name, view.within(READ_TIMEOUT), !neverOlder);
         CacheConfig.FollowSpec followSpec = spec.followSpec();
+        // Values are valid only while a generation token exists in Redis. If the cache follows the change log, the
+        // token expires within the staleness bound, unless a follower extends it.
         Keyspace keyspace = new Keyspace(
                 name,
                 namespace,
@@ -115,6 +123,8 @@ public final class CacheFactory {
                 connectionChecks,
                 replicaPolicy,
                 timeAndRandom.nanoClock());
+        // Learn early whether the DataSource leads to a primary. If it never does, the cache accepts values from
+        // replicas.
         if (loader != null && replicaPolicy.autoDetectsReplicas()) {
             runInBackground(loads::probeDataSource);
         }
@@ -132,6 +142,8 @@ public final class CacheFactory {
                 loads,
                 timeAndRandom,
                 warnings,
+                // After each hit in Redis: reload the value if it expires soon, and fetch it into the near
+                // (in-process) cache.
                 (hitKeyspace, key, payload) -> {
                     refreshes.onHit(key, Payload.refreshAtMillis(payload));
                     if (near != null) {
@@ -166,9 +178,9 @@ public final class CacheFactory {
     }
 
     /**
-     * Chooses the lifetime of each namespace's generation tokens (values are valid only while their token exists). In a cache that follows
-     * the database's log, tokens must expire within the staleness bound. Children of the default namespace are exempt if every change
-     * clears that namespace, since its token covers them.
+     * Chooses the lifetime of each namespace's generation tokens. The change log invalidates only the default namespace ({@code root}). So
+     * in a cache that follows the log, other namespaces need tokens that expire within the staleness bound. Children of the default
+     * namespace are exempt if no rule names a key column: every change then clears the default namespace, and its children with it.
      */
     private static Function<Namespace, GenerationPolicy> namespacePolicies(Keyspace root, CacheConfig<?> spec) {
         GenerationPolicy longLived = GenerationPolicy.forExpiry(spec.expiryMillis());
@@ -230,6 +242,8 @@ public final class CacheFactory {
         if (nearSpec == null) {
             return null;
         }
+        // The LegacyKeyGuard detects deletions by processes of Lockstep's first release, which names some keys
+        // differently.
         NearValues<K, V> near = new NearValues<>(
                 keyspace,
                 spec,
@@ -241,7 +255,10 @@ public final class CacheFactory {
         return near;
     }
 
-    /** Returns the gate that readers consult on the validity of Redis entries. Soon-equal caches have no database gate. */
+    /**
+     * Returns the gate that readers consult. A soon-equal cache gets a no-op gate that accepts all entries. On MySQL, where each schema has
+     * its own lock table, the gate is wrapped to check writers' locks in all schemas.
+     */
     private Gate selectGate(@Nullable DatabaseGate databaseGate, Keyspace keyspace, RedisEntries entries) {
         if (databaseGate == null) {
             return OpenGate.INSTANCE;

@@ -38,6 +38,7 @@ public final class FollowedCache {
     private static final long REDIS_ERROR_RETENTION_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     final Keyspace keyspace;
+    /** The tables that the cache depends on, each as {@code table(keyColumn)}, or as {@code table(*)} if any change clears the cache. */
     final List<Rule> rules;
     /** The same in all processes with these rules, this bound and this namespace. */
     final String configDigest;
@@ -48,13 +49,17 @@ public final class FollowedCache {
     private final LongSupplier nanoClock;
     private final Warnings warnings = new Warnings();
     private final Map<ClearCause, Long> clearCounts = new EnumMap<>(ClearCause.class);
+    /** The types of the rules' key columns; empty if no rule names a column. */
     private volatile KeyKind[] keyKinds = {};
+
     private @Nullable String lastClear;
     private @Nullable String lastFailure;
     private @Nullable String redisError;
     private long redisErrorAtNanos;
     private boolean isFollower;
+    /** Whether a follower in any process had a recent proof at the last check. */
     private boolean isProven;
+
     private long provenAtNanos;
 
     public FollowedCache(Keyspace keyspace, CacheConfig.FollowSpec followSpec, LongSupplier nanoClock) {
@@ -75,7 +80,10 @@ public final class FollowedCache {
         return keyspace.toString();
     }
 
-    /** The TTL of the generation tokens on which all values depend; slightly less than the bound. */
+    /**
+     * The TTL of the generation tokens: Redis keys that each proof extends, and without which cached values are invalid. Slightly less than
+     * the bound.
+     */
     long generationTtlMillis() {
         return keyspace.generationPolicy().ttlMillis();
     }
@@ -91,9 +99,11 @@ public final class FollowedCache {
     }
 
     /**
-     * Whether a follower would delete this key. Another spelling of it, such as 017, must bypass the cache.
+     * Whether a follower would delete this key when its row changes. For example, a query for "017" finds row 17, but the log reports only
+     * "17". The key "017" would stay stale, and so must bypass the cache.
      *
-     * @throws IllegalArgumentException if no column has values of its type
+     * @param text the key as it appears in Redis
+     * @throws IllegalArgumentException if the key's Java type cannot represent a column value
      */
     public boolean canInvalidate(Object key, String text) {
         boolean isInteger = key instanceof Integer
@@ -122,6 +132,8 @@ public final class FollowedCache {
     synchronized void onCleared(ClearCause cause, String detail) {
         long count = clearCounts.merge(cause, 1L, Long::sum);
         lastClear = cause.label() + " (" + detail + ")";
+        // Clears by a table(*) rule are routine, and are not logged. A missing proof and DDL are always logged, other
+        // causes once.
         if (cause != ClearCause.TABLE && (count == 1 || cause == ClearCause.NO_PROOF || cause == ClearCause.DDL)) {
             log.info("The cache {} was emptied by {}", name(), lastClear);
         }

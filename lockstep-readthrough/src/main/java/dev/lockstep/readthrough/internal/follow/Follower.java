@@ -39,7 +39,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class Follower {
 
-    /** Shared by all followers of a database. */
+    /**
+     * The collaborators shared by all followers of a database.
+     *
+     * @param gate polls the gate, the database row that records which Redis primaries readers trust
+     * @param invalidator deletes keys in Redis, or makes readers bypass Redis if it is unreachable
+     */
     record Dependencies(
             ChangeLogFactory logs,
             DatabaseGate gate,
@@ -50,7 +55,10 @@ final class Follower {
     /** Allows for the rounding of times in the Lua script. */
     private static final long ROUNDING_MILLIS = 2;
 
-    /** A heartbeat that takes longer than this and than every bound indicates a dead connection, or a backlog not worth processing. */
+    /**
+     * The heartbeat timeout is this or the longest token TTL, whichever is greater. Exceeding it indicates a dead connection, or a backlog
+     * not worth processing.
+     */
     private static final long MIN_HEARTBEAT_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     /**
@@ -60,6 +68,7 @@ final class Follower {
      */
     private record EpochKey(RedisKey generationKey, String epochId) {}
 
+    /** A heartbeat that was sent, with the time of each generation token's Redis server just before its commit. */
     private record Heartbeat(long startNanos, Map<EpochKey, Long> redisTimesMillis) {}
 
     private final Dependencies dependencies;
@@ -67,12 +76,15 @@ final class Follower {
     private final List<FollowedCache> caches;
     private final long heartbeatIntervalNanos;
     private final long heartbeatTimeoutNanos;
+    /** The subset of {@code caches} whose table and column rules are valid. */
     private final Map<String, FollowedCache> followedByName = new HashMap<>();
 
     /** The Redis time of the first heartbeat, since when this follower has seen all changes. */
     private final Map<EpochKey, Long> coveredSinceMillis = new HashMap<>();
 
+    /** The heartbeats that have not come back yet, by their unique number, oldest first. */
     private final Map<Long, Heartbeat> pendingHeartbeats = new LinkedHashMap<>();
+
     private final Thread thread;
     private volatile @Nullable ChangeLog currentLog;
     private volatile boolean stopped;
@@ -132,7 +144,7 @@ final class Follower {
         }
     }
 
-    /** Only an optimization: the generation tokens would expire anyway. */
+    /** Clears the caches after the log may have omitted a change. Only an optimization: the generation tokens would expire anyway. */
     private void clearAllCaches(LogGapException gap) {
         try {
             for (FollowedCache cache : followedByName.values()) {
@@ -145,6 +157,8 @@ final class Follower {
     }
 
     private void follow(ChangeLog changeLog) throws SQLException, InterruptedException {
+        // Opening the log also looks up each cache's tables and key columns. A cache gets either its key types, or an
+        // error.
         ChangeLog.ResolvedRules rules = changeLog.open();
         for (FollowedCache cache : caches) {
             Set<KeyKind> kinds = rules.keyKindsByCache().get(cache.name());
@@ -184,6 +198,7 @@ final class Follower {
 
     private void sendHeartbeat(ChangeLog changeLog) throws SQLException {
         long startNanos = nanoClock.getAsLong();
+        // A Testimony is a Redis reply together with its server's replication ID.
         Map<RedisKey, CompletableFuture<@Nullable Testimony<Long>>> timeReplies = new HashMap<>();
         followedByName
                 .values()
@@ -193,6 +208,7 @@ final class Follower {
                                 generationKey, dependencies.scripts().serverTimeMillis(generationKey))));
         timeReplies.values().forEach(CompletableFuture::join);
         long token = dependencies.logs().newToken();
+        // Commits the heartbeat, and returns the gate row as the follower's own connection reads it.
         ChangeLog.GateReply gateReply = changeLog.writeHeartbeat(token);
         if (!gateReply.server().equals(dependencies.gate().primaryServer())) {
             throw new SQLException("The follower's connection leads to another database (" + gateReply.server()
@@ -210,6 +226,7 @@ final class Follower {
                 coveredSinceMillis.putIfAbsent(epochKey, time.value() - ROUNDING_MILLIS);
             }
         });
+        // Forget the coverage of epochs that have ended.
         coveredSinceMillis
                 .keySet()
                 .removeIf(epochKey ->
@@ -245,6 +262,8 @@ final class Follower {
         for (RedisKey generationKey : cache.keyspace.generationKeys()) {
             EpochKey epochKey = new EpochKey(
                     generationKey, gate.epochAt(generationKey.slot()).epochId());
+            // All changes between these two Redis times have been processed. A time is null if none was recorded in
+            // the current epoch.
             Long fromMillis = coveredSinceMillis.get(epochKey);
             Long untilMillis = heartbeat.redisTimesMillis.get(epochKey);
             allExtended = allExtended.thenCombine(

@@ -30,9 +30,12 @@ final class FollowerScripts {
     /**
      * Creates or extends the generation token at KEYS[1] ({@code name} in the script). Returns 1 on success, else 0.
      *
-     * <p>A follower's token is {@code N<epochId>:L<ttl>F<configDigest><uniqueId>}. Anything else, or a token of another epoch (from before
-     * a failover), is replaced. An existing token covers changes up to {@code proven}, its expiry minus the TTL. It is extended only if it
-     * has the same configuration, and this follower's coverage began by then, leaving no gap.
+     * <p>A follower's token is {@code N<epochId>:L<ttl>F<configDigest><uniqueId>}. The epoch ID changes with each Redis failover, and the
+     * digest identifies the cache's configuration. A token of another format or epoch is replaced.
+     *
+     * <p>An existing token's expiry minus the TTL ({@code proven}) is the time up to which changes have been processed. The token is
+     * extended only if it has the same configuration, and this follower was already reading the log at that time. Otherwise a change in
+     * between could have been missed.
      *
      * <ul>
      *   <li>ARGV[1]: {@code N<epochId>:}
@@ -125,6 +128,7 @@ final class FollowerScripts {
     /** The error message if Redis permanently rejects a follower's commands; else null. */
     @Nullable
     String findPermissionError(FollowedCache cache) {
+        // Probe with a nonexistent key beside one of the cache's real keys, so that ACL key patterns are tested too.
         String error = eval(PERMISSION_PROBE_SCRIPT, cache.proofKey() + ":none")
                 .handle((result, failure) ->
                         failure instanceof RedisCommandExecutionException ? failure.getMessage() : null)

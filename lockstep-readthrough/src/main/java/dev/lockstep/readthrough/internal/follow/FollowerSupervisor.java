@@ -45,7 +45,9 @@ public final class FollowerSupervisor {
 
     private final Follower.Dependencies dependencies;
     private final LongSupplier nanoClock;
+    /** Runs Redis commands, and remembers errors that an operator must fix, such as NOPERM. */
     private final RedisEntries entries;
+
     private final FollowerElection election;
     private final List<FollowedCache> caches = new CopyOnWriteArrayList<>();
     private final Semaphore wakeUp = new Semaphore(0);
@@ -63,10 +65,13 @@ public final class FollowerSupervisor {
             Lockstep redis,
             Duration redisTimeout,
             TimeAndRandom timeAndRandom) {
+        // The client need not repair writes that a Redis failover loses, since a failover invalidates the shard's
+        // cache entries anyway.
         View<String, String> view = redis.primary()
                 .codec(RedisEntries.CODEC)
                 .repairing(RepairPolicy.IGNORE)
                 .within(redisTimeout);
+        // False: replies keep their real replication IDs.
         entries = new RedisEntries("follower", view, false);
         FollowerScripts scripts = new FollowerScripts(view, entries::reportIfPersistent);
         nanoClock = timeAndRandom.nanoClock();
@@ -104,12 +109,14 @@ public final class FollowerSupervisor {
         return cache;
     }
 
+    /** Checks that the change log is readable, that it belongs to the cache's database, and that Redis permits a follower's commands. */
     private void checkSetUp(FollowedCache cache) throws SQLException {
         String errorPrefix = "The cache " + cache.name() + " cannot follow the database's log. ";
         try (ChangeLog probeLog = dependencies.logs().newLog(Map.of(cache.name(), cache.rules))) {
             ChangeLog.CheckResult checked =
                     probeLog.check(warning -> log.warn("The cache {} may get few hits: {}", cache.name(), warning));
-            // Reading the gate (the row in lockstep_gate) refreshes primaryServer().
+            // The gate is the caches' state row. Reading it updates primaryServer(), the database server that the
+            // caches use.
             dependencies.gate().readFresh();
             if (!checked.server().equals(dependencies.gate().primaryServer())) {
                 throw new SQLException("The follower's URL leads to another database (" + checked.server()
@@ -186,6 +193,7 @@ public final class FollowerSupervisor {
         }
         Follower running = follower;
         if (running != null && running.hasEnded()) {
+            // Restart quickly if the follower had been working. Otherwise double the backoff.
             backoffNanos = running.hasReceivedHeartbeat()
                     ? MIN_BACKOFF_NANOS
                     : Math.min(MAX_BACKOFF_NANOS, 2 * Math.max(backoffNanos, MIN_BACKOFF_NANOS));
@@ -206,6 +214,7 @@ public final class FollowerSupervisor {
                 .toList()
                 .toString());
         boolean isElected = election.acquireOrRenew(group);
+        // A follower's set of caches is fixed, so restart it if a cache was added.
         if (!isElected || (follower != null && !follower.caches().equals(currentCaches))) {
             stopFollower();
         }

@@ -21,13 +21,17 @@ import org.jspecify.annotations.Nullable;
 /**
  * The Redis name of an application's cache key, and a fingerprint that distinguishes it from other keys with that name.
  *
- * <p>The name is the key's {@code toString()}, with the parts normalized that can differ between equal keys: arrays, objects without their
- * own {@code toString()}, the order of sets and maps, and trailing zeros of decimals. Different keys may have the same name, so each entry
- * stores a hash of its key's structure. Such keys overwrite each other's entry, but never return it.
+ * <p>Equal keys must have the same name in all processes, or a writer would not delete what a reader has cached. So the name is the key's
+ * {@code toString()}, with these parts normalized: arrays, objects without their own {@code toString()}, the order of sets and maps, and
+ * trailing zeros of decimals. For example, the set {@code [2, 1]} becomes {@code [1, 2]}.
  *
- * @param fingerprint empty if the name fully identifies the key
- * @param isNormalized whether normalization changed a text that other processes can reproduce. Writers of Lockstep's first release delete
- *     only the plain {@code toString()}, and would leave this entry stale
+ * <p>Different keys may have the same name, such as {@code List.of("a, b")} and {@code List.of("a", "b")}. So each entry stores a hash of
+ * its key's structure. Such keys overwrite each other's entry, but never get each other's value.
+ *
+ * @param fingerprint that hash; empty if the name fully identifies the key
+ * @param isNormalized whether the name differs from {@code toString()}. Writers of Lockstep's first release delete only the plain
+ *     {@code toString()}, and would leave such an entry stale. False if that text contains an identity hash code, which no other process
+ *     can reproduce anyway
  */
 public record KeyText(String name, String fingerprint, boolean isNormalized) {
 
@@ -82,7 +86,8 @@ public record KeyText(String name, String fingerprint, boolean isNormalized) {
     /**
      * Converts a key, or one of its fields or elements, recursively.
      *
-     * @param wholeKeyText the top-level key's toString(), which shows whether this object contributes to the name; null if it always does
+     * @param wholeKeyText the top-level key's toString(). An object contributes to the name only if its own text occurs in it. Null inside
+     *     an object that is named by its content, where every child contributes
      * @param ancestors the enclosing objects, to detect cycles
      */
     private static Part toPart(@Nullable Object object, @Nullable String wholeKeyText, Set<Object> ancestors) {
@@ -101,10 +106,12 @@ public record KeyText(String name, String fingerprint, boolean isNormalized) {
         String text = object.toString();
         if (object instanceof BigDecimal decimal) {
             BigDecimal stripped = decimal.stripTrailingZeros();
+            // Write 100 rather than 1E+2, unless the exponent is huge.
             String name =
                     stripped.scale() < 0 && stripped.scale() > -100 ? stripped.toPlainString() : stripped.toString();
             return new Part(text, name, lengthPrefixed(name), false);
         }
+        // A Date's text omits the milliseconds, so add them to the structure.
         if (object instanceof Date date) {
             return new Part(text, text, lengthPrefixed(text) + epochMillis(date), false);
         }
@@ -121,6 +128,7 @@ public record KeyText(String name, String fingerprint, boolean isNormalized) {
         // they override toString(), only the fields that it prints.
         boolean includeAllParts = object instanceof Record || ObjectFields.isContainer(object);
         List<Part> parts = new ArrayList<>();
+        // parts() returns a container's elements, or else the object's field values.
         for (Object child : ObjectFields.parts(object)) {
             if (includeAllParts || (isSimple(child) && (defaultToString || text.contains(String.valueOf(child))))) {
                 parts.add(toPart(child, wholeKeyText, ancestors));
@@ -152,6 +160,7 @@ public record KeyText(String name, String fingerprint, boolean isNormalized) {
                 || (field != null && field.getClass().isArray());
     }
 
+    /** Names an array or an object without its own toString() by its elements or fields, as in {@code [1, 2]} or {@code Point[1, 2]}. */
     private static Part describeByContent(
             Object object, String text, @Nullable String wholeKeyText, Set<Object> ancestors) {
         List<Part> parts = ObjectFields.parts(object).stream()
@@ -195,6 +204,7 @@ public record KeyText(String name, String fingerprint, boolean isNormalized) {
         int copiedUpTo = 0;
         for (Part part : parts) {
             int index = text.indexOf(part.text, copiedUpTo);
+            // Skip a match inside a longer number, such as 1.0 in 21.05.
             if (index >= 0 && !isDigit(text, index - 1) && !isDigit(text, index + part.text.length())) {
                 name.append(text, copiedUpTo, index).append(part.name);
                 copiedUpTo = index + part.text.length();

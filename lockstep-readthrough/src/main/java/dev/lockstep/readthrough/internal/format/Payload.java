@@ -21,8 +21,8 @@ public final class Payload {
     static final String ABSENT = "-";
 
     /**
-     * Precedes each parent's token in the KEY of a fingerprint. A value stores the current random token of each parent namespace, so that
-     * clearing a parent, which replaces its token, invalidates the value.
+     * Separates the parent tokens that are appended to the KEY of a fingerprint. A cache's namespace may have parent namespaces, each with
+     * a random token that changes when that parent is cleared. The fingerprint then no longer matches, which invalidates the value.
      */
     public static final char PARENT_SEPARATOR = '_';
 
@@ -53,8 +53,8 @@ public final class Payload {
         if (fingerprint.equals(fingerprint(keyFingerprint, value))) {
             return value;
         }
-        // The first release writes no fingerprint. Its value has the current fields if it re-encodes to the same
-        // bytes.
+        // Lockstep's first release writes no fingerprint. Accept such a value if encoding it again gives the same
+        // bytes, which shows that its classes had the same fields.
         if (fingerprint.isEmpty()
                 && keyFingerprint.isEmpty()
                 && payload.substring(bodyStart(payload)).equals(encode(value, codec))) {
@@ -76,7 +76,7 @@ public final class Payload {
             return fingerprint;
         }
         String stripped = fingerprint.substring(0, parentsStart) + fingerprint.substring(fingerprint.lastIndexOf('.'));
-        // "~.0" has neither a KEY nor a SHAPE, and so equals no fingerprint.
+        // "~.0" has neither a KEY nor a SHAPE, so treat it as an empty fingerprint.
         return stripped.equals("~.0") ? "" : stripped;
     }
 
@@ -116,7 +116,7 @@ public final class Payload {
                 + payload.substring(bodyStart(payload));
     }
 
-    /** When it is to be refreshed; {@link Long#MAX_VALUE} if never. */
+    /** When the value is due for a background reload; {@code Long.MAX_VALUE} if never. */
     public static long refreshAtMillis(String payload) {
         int bodyStart = bodyStart(payload);
         if (bodyStart == 0 || payload.startsWith("@:")) {

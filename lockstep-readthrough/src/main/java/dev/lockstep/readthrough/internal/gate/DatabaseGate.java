@@ -45,15 +45,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Polls and updates the <em>gate</em>: the row in {@code lockstep_gate} that records which Redis entries are valid.
+ * Polls and updates the <em>gate</em>: the row in {@code lockstep_gate} that records which Redis entries may be served. It protects
+ * never-older caches, which must not return a value older than the last commit.
  *
  * <p>For each range of Redis slots, the row holds the primary's replication ID and a random <em>epoch ID</em>, which every cached entry
  * carries. A Redis failover may undo deletions, but it also changes the replication ID. The poll thread then writes the new replication ID
  * with a new epoch ID, which invalidates all entries of those slots. A writer that cannot reach Redis <em>closes</em> the slots instead, so
  * that readers use the database.
  *
- * <p>The row also holds <em>near-cache leases</em>: how long writers must wait for in-process caches to drop a deleted key. The same
- * dedicated connection checks for readers whether a writer holds the database lock of a key.
+ * <p>A <em>snapshot</em> is the row as last read; it expires after one second ({@code isValidAt}). The row itself needs a reset
+ * ({@code !row.isValid()}) if it is new, or after a database crash or failover, which may have lost cached commits.
+ *
+ * <p>The row also holds <em>near-cache leases</em>: how long writers must wait for in-process caches to drop a deleted key. This class also
+ * lets readers check whether a writer holds a key's database lock, in which case they must not cache the key.
  */
 public final class DatabaseGate implements Gate, AutoCloseable {
 
@@ -86,9 +90,9 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     private final Semaphore wakeUp = new Semaphore(0);
     private final Thread pollThread = new Thread(this::pollLoop, "lockstep-gate");
 
-    /** The state for readers, from valid rows only. A row is invalid if it is new, or after a database crash or failover. */
+    /** The snapshot for readers. Never taken from a row that needs a reset. */
     private volatile @Nullable GateSnapshot readerSnapshot;
-    /** The state for writers, from any row. That is safe, since an invalid row gets new epoch IDs before any reader uses it. */
+    /** The snapshot for writers, from any row. That is safe, since a reset assigns new epoch IDs before any reader uses the row. */
     private volatile @Nullable GateSnapshot writerSnapshot;
     /** The row text last parsed for a writer, and its result. The text usually stays the same for hours. */
     private volatile Map.Entry<String, GateState> lastParsed = Map.entry("", GateState.INITIAL);
@@ -171,7 +175,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             return snapshot.state();
         }
         if (!databaseResponsive) {
-            return null; // or the reader would time out twice: here and in its load
+            return null; // a query could make the reader time out twice: here and in its load
         }
         try {
             return runBatched(rowReadBatcher, true).isValid()
@@ -238,12 +242,13 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     }
 
     /**
-     * Updates the writers' snapshot. Returns a snapshot of exactly the given row rather than the shared snapshot, which another thread may
-     * have read before this writer took its locks.
+     * Records a row that was read for a writer, and returns a snapshot of exactly that row. The shared snapshot is not returned, since
+     * another thread may have read it before this writer took its locks.
      */
     public GateSnapshot updateWriterSnapshot(long version, String text, long queriedAtNanos) throws DatabaseException {
         Map.Entry<String, GateState> parsed = lastParsed;
         if (!parsed.getKey().equals(text)) {
+            // The server tag identifies the database server that wrote the row, and is not part of the state.
             parsed = Map.entry(text, parse(GateTable.stripServerTag(text)));
             lastParsed = parsed;
         }
@@ -351,6 +356,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     public void pollFaster() {
         long nowNanos = nanoClock.getAsLong();
         boolean wasIdle = nowNanos - fastPollUntilNanos > 0;
+        // SETTLE_NANOS is how long a recently changed slot range may have to wait for its next change.
         fastPollUntilNanos = nowNanos + GateDecision.SETTLE_NANOS + GateSnapshot.VALIDITY_NANOS;
         if (wasIdle) {
             wakeUp.release();
@@ -373,9 +379,10 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         }
     }
 
-    /** Empty if a transaction holds the row. */
+    /** Resets the row if necessary, and applies the decision. Returns empty if a transaction holds the row's lock. */
     private Optional<GateSnapshot> tryUpdate(Connection connection, Function<GateSnapshot, GateState> decision)
             throws SQLException {
+        // Check whether MySQL has the optional table lockstep_alive. If so, emptying it requests a reset.
         table.detectAliveTable(connection);
         while (true) {
             GateRow row = readRow(connection);
@@ -406,6 +413,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         return row;
     }
 
+    /** Reads the row, and records its server as the database's primary. Throws if that server is a replica or a former primary. */
     private GateRow readAtPrimary(Connection connection, long queriedAtNanos) throws SQLException {
         GateRow row;
         try {
@@ -455,6 +463,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
                 before == null ? after : writerSnapshot().updatedWith(state, version, queriedAtNanos, nowNanos);
     }
 
+    /** The desired state: the current replication IDs of Redis, and leases at least as long as this process needs. */
     private GateState nextState(GateSnapshot snapshot) {
         List<ObservedShard> shards = observeShards();
         GateState next = GateDecision.nextState(snapshot, shards, nanoClock.getAsLong(), uniqueIds.get());
@@ -468,13 +477,15 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         return leases.restore(next);
     }
 
-    /** The replacement for an invalid row: new epoch IDs for all slots. No process trusts the old state, so no delay is needed. */
+    /** The state after a reset: new epoch IDs for all slots. No process trusts the old state, so no delay is needed. */
     private GateState resetState(Connection connection, GateState old) throws SQLException {
         GateState state = old.withNewEpoch(uniqueIds.get());
         for (ObservedShard shard : observeShards()) {
             state = state.withReplicationId(shard.slots(), shard.replicationId(), uniqueIds.get());
         }
-        // Legacy processes run Lockstep's first release, which names some keys differently.
+        // Lockstep's first release (legacy) names some keys differently. These "normalized" keys are cached only under
+        // the flag NO_LEGACY_PROCESSES, stored as a dummy lease so that a starting legacy process erases it. Keep the
+        // flag if it is set. Set it in a new row, unless a legacy process could start without erasing it.
         boolean noLegacyProcesses = old.allowsNormalizedKeys()
                 || (old.equals(GateState.INITIAL) && !table.mayHideLegacyProcess(connection));
         return noLegacyProcesses ? state.withLease(NearLease.NO_LEGACY_PROCESSES) : state;

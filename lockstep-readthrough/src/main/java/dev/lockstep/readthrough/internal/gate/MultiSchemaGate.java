@@ -44,12 +44,16 @@ public final class MultiSchemaGate implements Gate {
     private static final Pattern SAFE_SCHEMA_NAME = Pattern.compile("[\\p{L}\\p{N}_$ .-]+");
 
     /**
+     * The list as last read from Redis.
+     *
      * @param otherSchemas null if Redis has not answered
      * @param registeredAtNanos since when this process has seen its own schema in the list
      */
     private record SchemaList(@Nullable Set<String> otherSchemas, long queriedAtNanos, long registeredAtNanos) {}
 
+    /** Checks the locks in this process's own schema, and polls the gate: the database row that records which Redis entries are valid. */
     private final DatabaseGate delegate;
+
     private final Keyspace keyspace;
     private final RedisKey listKey;
     private final RedisEntries entries;
@@ -66,6 +70,7 @@ public final class MultiSchemaGate implements Gate {
         listKey = RedisKey.of("lockstep:cache:" + keyspace + ":schemas");
     }
 
+    /** Registers this process's schema. Returns the nanoseconds until all readers will have seen it; zero or less if no wait is needed. */
     @Override
     public long publishLockLocation() {
         SchemaList schemas = currentList();
@@ -76,6 +81,7 @@ public final class MultiSchemaGate implements Gate {
                         - timeAndRandom.nanoClock().getAsLong();
     }
 
+    /** Returns the locks that are free in every schema. If that is unknown, returns no locks, so that nothing is cached. */
     @Override
     public BitSet findFreeLocks(BitSet lockIds) {
         Set<String> otherSchemas = currentList().otherSchemas;

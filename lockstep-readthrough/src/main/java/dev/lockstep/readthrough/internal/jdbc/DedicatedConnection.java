@@ -16,8 +16,9 @@ import org.jspecify.annotations.Nullable;
  * A long-lived JDBC connection in autocommit for the cache's own queries, separate from the application's transactions. One thread uses it
  * at a time.
  *
- * <p>It may come from the application's pool, whose other connections may all be held by its callers. To avoid that deadlock callers never
- * open it: while it is missing they fail at once, and a background thread waits for the pool.
+ * <p>The connection may come from the application's pool. Threads that call {@code use} may hold all other connections of that pool, so
+ * waiting for a new one could deadlock. Therefore {@code use} fails at once while the connection is missing, and only a background thread
+ * reopens it.
  */
 public final class DedicatedConnection implements AutoCloseable {
 
@@ -80,8 +81,9 @@ public final class DedicatedConnection implements AutoCloseable {
     }
 
     /**
-     * Runs the work under the lock. Aborts the connection if it leads to a replica, and closes it after any failure other than a
-     * {@link DatabaseException}, which a new connection would not fix.
+     * Runs the work under the lock, and closes the connection if the work fails. A {@code DatabaseException} reports a problem such as a
+     * missing table, which a new connection would not fix. So it leaves the connection open, unless it reports that the server is a
+     * replica.
      */
     public <T extends @Nullable Object> T use(Work<T> work) throws SQLException {
         lock();
@@ -129,6 +131,7 @@ public final class DedicatedConnection implements AutoCloseable {
         }
     }
 
+    /** Releases the lock, and completes any {@code close()} that could not get the lock meanwhile. */
     private void unlock() {
         useLock.unlock();
         if (closed) {

@@ -17,8 +17,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The supported databases and their SQL. A database qualifies if it releases a transaction's locks only after the commit is visible, and
- * can test a lock without waiting for it.
+ * The databases that the strongly consistent Redis cache supports, and their SQL. Writers hold database locks on the keys that they change,
+ * and readers cache a value only if its lock is free. So a database must release a transaction's locks only after the commit is visible,
+ * and must be able to test a lock without waiting.
  */
 public enum Dialect {
     POSTGRESQL("PostgreSQL", "postgresql.sql", "9.5"),
@@ -111,8 +112,8 @@ public enum Dialect {
     }
 
     /**
-     * As {@link #readOnlyExpression}, and also true on a PostgreSQL that was closed to writes without a restart, as for a switchover. What a
-     * session or a role has chosen for itself does not count.
+     * As {@code readOnlyExpression}, but also true on a PostgreSQL server that was made read-only without a restart, as for a switchover. A
+     * read-only setting of a single session or role does not count.
      */
     public String refusesWritesExpression() {
         return this != POSTGRESQL
@@ -124,8 +125,8 @@ public enum Dialect {
     }
 
     /**
-     * An expression in SQL that is true if a server that took writes may refuse them now. It looks like a plain read to a proxy.
-     * PostgreSQL becomes a replica only by a new start, which {@link #serverIdExpression} shows.
+     * An SQL expression that is true if a previously writable server may now refuse writes. A proxy routes it like a plain read. It need
+     * not detect a PostgreSQL replica: becoming one takes a restart, which changes the server ID.
      */
     public String mayRefuseWritesExpression() {
         return this == POSTGRESQL ? "current_setting('default_transaction_read_only') = 'on'" : readOnlyExpression();
@@ -152,8 +153,8 @@ public enum Dialect {
     }
 
     /**
-     * An expression in SQL that tells a server from all others; in PostgreSQL also the database, since each has its own locks. Nothing in
-     * it is volatile, so that a proxy sends it where it sends a plain read.
+     * An SQL expression that uniquely identifies the server. On PostgreSQL it includes the database, since each database has its own locks.
+     * It calls no volatile function, so that a proxy routes it like a plain read.
      */
     public String serverIdExpression() {
         return switch (this) {

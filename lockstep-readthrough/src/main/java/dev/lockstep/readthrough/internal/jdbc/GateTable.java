@@ -14,24 +14,28 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads and updates, by compare-and-set, the gate: the row of {@code lockstep_gate} that records which Redis entries are valid.
+ * Reads and updates, by compare-and-set, the gate: the row of {@code lockstep_gate} that records which Redis entries may be served.
  *
- * <p>A database crash or failover may lose commits whose values are already cached. So the row carries a <em>server tag</em>, a hash of the
- * identity and start time of the server that wrote it. With any other tag the row is invalid, and the caller invalidates all entries in
- * Redis. This needs only an ordinary row, which every kind of replication carries.
+ * <p>A database crash or failover may lose commits whose values are already cached. This class detects that, and reports the row as
+ * <em>invalid</em>. The caller then <em>resets</em> the gate: it writes new epoch IDs (random IDs that cached entries must carry), which
+ * empties the cache. There are two checks:
  *
- * <p>PostgreSQL recovers from the crash of one of its processes without a new start time, and H2 has no server. There the gate also needs
- * an <em>alive row</em> in {@code lockstep_alive}, a table whose content does not survive a crash. That row is written after the gate and
- * holds its version; otherwise a process that still reads the previous version would trust it.
+ * <ul>
+ *   <li>The row's <em>server tag</em>, a hash of the identity and start time of the server that wrote it, must match the current server.
+ *       This needs only an ordinary row, which every kind of replication carries.
+ *   <li>An <em>alive row</em> must exist in {@code lockstep_alive}, a table that a crash empties. This covers PostgreSQL, which recovers
+ *       from the crash of one of its processes without a new start time, and H2, which has no server. The alive row is written after a
+ *       reset and holds the new gate version, so that it does not validate the gate from before the reset.
+ * </ul>
  *
- * <p>MySQL needs no such table. But users of Lockstep's first release (<em>legacy</em> processes) empty it to reset the cache, so an alive
- * row is required while the table exists.
+ * <p>MySQL needs no alive row. But users of Lockstep's first release (<em>legacy</em> processes) empty that table to reset the cache, so an
+ * alive row is required while the table exists.
  */
 public final class GateTable {
 
     /**
-     * The gate's state also lists per-cache settings (near-cache leases). The tag is formatted as the lease of a nonexistent cache, so that
-     * legacy processes can parse the row and preserve the tag.
+     * The tag is appended to the state text as {@code near9999:TAG:0}. That is the syntax of a per-cache setting (a near-cache lease), here
+     * for a nonexistent cache. Legacy processes can thus parse the row, and preserve the tag.
      */
     private static final String SERVER_TAG_PREFIX = " " + NearLease.PREFIX + "9999:";
 
@@ -64,7 +68,8 @@ public final class GateTable {
                 + dialect.serverIdExpression() + ", " + (dialect.isMysql() ? "@@pseudo_thread_id, " : "0, ");
         String from = " from lockstep_gate where id = 1";
         readQuery = columns + "true" + from;
-        // In lockstep_alive, "since" is the first valid gate version. Outside MySQL, "server" holds a format number.
+        // In lockstep_alive, "since" is the first valid gate version. Outside MySQL, "server" holds a format number: 1
+        // is accepted by all processes, and 2 is rejected by legacy processes.
         readWithAliveQuery = columns + "exists (select 1 from lockstep_alive where "
                 + (dialect.isMysql() ? "" : "server in (1, 2) and ") + "since <= version)" + from;
         needsAliveRow = !dialect.isMysql();
@@ -112,7 +117,11 @@ public final class GateTable {
         return writtenElsewhere;
     }
 
-    /** @param connection a connection in autocommit, apart from the application's transactions */
+    /**
+     * Reads the gate, and determines whether it is valid. Throws if the server refuses writes.
+     *
+     * @param connection a connection in autocommit, separate from the application's transactions
+     */
     public GateRow read(Connection connection) throws SQLException {
         IsolationChecks.requireAutocommit(connection);
         try {
@@ -178,20 +187,27 @@ public final class GateTable {
         return Digest.of(server + " " + start);
     }
 
-    /** Whether a legacy process could accept a new gate without resetting it, and so remain undetected. */
+    /**
+     * Whether a legacy process could start unnoticed. Normally it reveals itself by resetting the gate. It may skip that if MySQL still has
+     * an alive row that a legacy process wrote ({@code server >= 0}).
+     */
     public boolean mayHideLegacyProcess(Connection connection) throws SQLException {
         return dialect.isMysql()
                 && !aliveTableEngine(connection).isEmpty()
                 && Sql.queryBoolean(connection, "exists (select 1 from lockstep_alive where server >= 0)");
     }
 
+    /** The MySQL storage engine of {@code lockstep_alive}; empty if the table does not exist. */
     private static String aliveTableEngine(Connection connection) throws SQLException {
         return Sql.queryString(
                 connection,
                 "select engine from information_schema.tables where table_schema = database() and table_name = 'lockstep_alive'");
     }
 
-    /** Whether a change would have to wait: a writer may hold the row, and may itself wait for this connection. */
+    /**
+     * Whether a transaction has locked the gate row. An update must not wait for it, since that transaction may be waiting to use this
+     * connection.
+     */
     public boolean isRowLocked(Connection connection) throws SQLException {
         try {
             return Sql.queryString(connection, "select id from lockstep_gate where id = 1 for update skip locked")
@@ -210,7 +226,9 @@ public final class GateTable {
                                 + ")");
     }
 
-    /** The version of the row on another server, if that server has written it itself; else -1. */
+    /**
+     * Reads the gate on another server. Returns its version if it has that server's own tag, and so did not arrive by replication; else -1.
+     */
     public long versionIfWrittenBy(Connection other, String schema, String server) throws SQLException {
         String row = Sql.queryString(
                 other,

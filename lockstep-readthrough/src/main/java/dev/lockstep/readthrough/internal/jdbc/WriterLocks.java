@@ -70,9 +70,9 @@ public final class WriterLocks {
             case MYSQL ->
                 "select /*+ set_var(lock_wait_timeout = 1) */ id, " + readOnly + " from " + table
                         + " where id in (:ids) for update skip locked";
-            // In MariaDB, SKIP LOCKED waits briefly. A writer could deadlock with a reader that holds one lock
-            // meanwhile, and would fail. So each lock is released before the next. sql_mode is reset because ORACLE
-            // mode has another loop syntax.
+            // In MariaDB, SKIP LOCKED waits briefly. If the reader held another lock during that wait, a writer could
+            // deadlock with it and fail. So the loop tests one lock at a time. sql_mode is reset because ORACLE mode
+            // has another loop syntax.
             case MARIADB ->
                 "set statement sql_mode = '', lock_wait_timeout = 0 for execute immediate '"
                         + ("begin not atomic for one in (select id from " + table + " where id in (:ids)) do"
@@ -109,6 +109,7 @@ public final class WriterLocks {
                 ? "pg_advisory_xact_lock_shared(" + ADVISORY_LOCK_CLASS + ", ?)"
                 : "count(pg_advisory_xact_lock_shared(" + ADVISORY_LOCK_CLASS
                         + ", id)) from unnest(cast(? as int[])) id";
+        // Column 3 is whether the transaction has written nothing; it is SQL null if the server cannot report that.
         try (PreparedStatement statement = transaction.prepareStatement(
                 acquireSql + ", " + dialect.noWritesExpression(transaction.getMetaData()) + ", " + lockExpression)) {
             statement.setObject(1, singleLock ? lockIds.nextSetBit(0) : "{" + joinIds(lockIds) + "}");
@@ -219,13 +220,15 @@ public final class WriterLocks {
     /** If the database always rejects the readers' query, every lock would appear held forever. */
     private void verifyLockQuery(Connection connection) throws SQLException {
         try {
+            // Try the query with lock 0.
             findFree(connection, BitSet.valueOf(new long[] {1}));
         } catch (SQLException e) {
             if (e instanceof DatabaseException translated && translated.reason() == Reason.TABLE_LOCKED) {
                 return;
             }
             String state = e.getSQLState();
-            // An error without an SQL state comes from the pool, such as a filter that rejects the statement.
+            // Rethrow unless the statement itself was rejected: by the database (SQL state 42...), or by a filter of
+            // the pool (no state).
             if (e instanceof DatabaseException || (state != null && !state.startsWith("42"))) {
                 throw e;
             }

@@ -62,9 +62,11 @@ final class BinlogConnection {
     }
 
     /**
-     * Returns when the server has begun to send its log.
+     * Tries each host of the JDBC URL, and returns when the right server has begun to send its binlog.
      *
      * @param replicaServerId must be unique, since the server disconnects another reader with the same ID
+     * @param buffer passes later failures of the stream to the consuming thread
+     * @param resources receives the socket, so that closing it ends the stream
      */
     void open(long replicaServerId, BinlogEventHandler events, ChangeBuffer buffer, LogResources resources)
             throws SQLException, InterruptedException {
@@ -180,6 +182,8 @@ final class BinlogConnection {
         String mode = Objects.toString(login.setting("sslMode"), "")
                 .toLowerCase(Locale.ROOT)
                 .replace('_', '-');
+        // Without sslMode, MariaDB's driver verifies the certificate and host name unless trustServerCertificate is
+        // set.
         boolean isOldMariaDbForm = login.url().startsWith("jdbc:mariadb:")
                 && mode.isEmpty()
                 && !Boolean.parseBoolean(login.setting("trustServerCertificate"));

@@ -44,8 +44,11 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Translates binlog events into cache invalidations: the keys of changed rows, or a clear of the whole cache if the keys are unknown. A
- * <em>followed</em> table is one that a cache depends on. Confined to the thread that reads the binlog.
+ * Translates binlog events into cache invalidations, which it adds to a buffer: the keys of changed rows, or a clear of the whole cache if
+ * the keys are unknown. A <em>followed</em> table is one that a cache depends on.
+ *
+ * <p>After DDL on a followed table, or an unknown event, it throws {@code LogGapException}. That ends the stream and clears all its caches.
+ * "The library" below is mysql-binlog-connector-java. Confined to the thread that reads the binlog.
  */
 final class BinlogEventHandler {
 
@@ -101,7 +104,10 @@ final class BinlogEventHandler {
         this.tableMetadata = tableMetadata;
     }
 
-    /** The library decodes names by the JVM's default charset. A server may also log them in lower case. */
+    /**
+     * The lookup key of a table, spelled as in binlog events. The library decodes names with the JVM's default charset, and a server may
+     * log them in lower case.
+     */
     private static String loggedTableKey(MysqlTables.Table table) {
         Charset libraryCharset = Charset.defaultCharset();
         return tableKey(
@@ -159,13 +165,17 @@ final class BinlogEventHandler {
         EventDeserializer decoder = new EventDeserializer(
                 new EventHeaderV4Deserializer(), new NullEventDataDeserializer(), deserializers, tables);
         decoder.setCompatibilityMode(EventDeserializer.CompatibilityMode.CHAR_AND_BINARY_AS_BYTE_ARRAY);
+        // The decoder keeps using this map. Wrap the deserializers only now, after the mode has been applied to the
+        // originals.
         rowDeserializers.forEach((type, delegate) -> deserializers.put(type, in -> decodeRelevantRows(in, delegate)));
         deserializers.put(EventType.TABLE_MAP, this::decodeTableMap);
         deserializers.put(EventType.TRANSACTION_PAYLOAD, BinlogEventHandler::uncompress);
         return decoder;
     }
 
-    /** Leaves out the columns of other tables, since the library does not know all types. */
+    /**
+     * Decodes a TABLE_MAP event. For an unrelated table it decodes only the ID and name, since the library does not know all column types.
+     */
     private EventData decodeTableMap(ByteArrayInputStream in) throws IOException {
         byte[] event = in.read(in.available());
         ByteArrayInputStream head = new ByteArrayInputStream(event);
@@ -264,6 +274,7 @@ final class BinlogEventHandler {
         }
     }
 
+    /** Handles a statement that was logged as SQL text. It may have altered a followed table, or changed rows whose keys are unknown. */
     private void onStatement(String sql, Pattern tableNames) throws LogGapException {
         StatementEffect effect = StatementEffect.of(sql, tableNames);
         if (effect == StatementEffect.CHANGES_TABLE) {
@@ -294,6 +305,8 @@ final class BinlogEventHandler {
 
         @Nullable
         Serializable get(int column) {
+            // The array holds only the included columns, so the index is the number of included columns before this
+            // one.
             return values[included.get(0, column).cardinality()];
         }
     }

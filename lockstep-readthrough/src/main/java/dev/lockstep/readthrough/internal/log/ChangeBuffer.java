@@ -111,7 +111,10 @@ public final class ChangeBuffer {
         }
     }
 
-    /** Drains the buffer. A failure takes precedence, since a heartbeat after it does not prove that nothing was missed. */
+    /**
+     * Drains the buffer, waiting up to the timeout if it is empty. After a failure it throws instead: changes may have been lost, so a
+     * buffered heartbeat would wrongly confirm that all have arrived.
+     */
     @SuppressWarnings("WaitNotInLoop") // an early return only gives an empty batch
     synchronized Batch take(long timeoutNanos) throws SQLException, InterruptedException {
         if (failure == null && !batch.hasChanges() && batch.heartbeats.isEmpty()) {

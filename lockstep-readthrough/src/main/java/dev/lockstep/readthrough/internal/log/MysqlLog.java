@@ -15,10 +15,12 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads cache invalidations from the binlog of MySQL or MariaDB, starting at its current end.
+ * Reads cache invalidations from the binlog of MySQL or MariaDB, starting at its current end. Its consumer, the <em>follower</em>, deletes
+ * the keys of changed rows in Redis.
  *
- * <p>It uses {@code lockstep_gate}, the caches' state table. A heartbeat writes a positive token to row 2; reading it back from the binlog
- * shows that all earlier changes have arrived. Negative tokens are written only to wait until earlier commits are visible.
+ * <p>It uses the table {@code lockstep_gate}. Row 1, the <em>gate</em>, holds the caches' state. A heartbeat writes a random positive
+ * number (a token) to row 2; reading it back from the binlog shows that all earlier changes have arrived. Negative tokens are written only
+ * to wait until earlier commits are visible.
  */
 final class MysqlLog implements ChangeLog {
 
@@ -33,14 +35,18 @@ final class MysqlLog implements ChangeLog {
               'log_bin_compress', 'binlog_transaction_compression', 'binlog_row_value_options', 'wsrep_on', 'log_slave_updates')""";
 
     private final ChangeLogFactory factory;
+    /** The tables and key columns that each cache depends on. */
     private final Map<String, List<Rule>> rulesByCache;
+
     private final ChangeBuffer buffer = new ChangeBuffer();
     private final LogResources resources = new LogResources();
     private final CompletableFuture<MysqlTables> tableMetadata = new CompletableFuture<>();
     private final Map<String, String> settings = new HashMap<>();
     private @Nullable Connection connection;
     private String account = "";
+    /** Whether the binlog includes the changes of a schema. */
     private Predicate<String> isLogged = schema -> true;
+
     private long lastBatchNanos;
 
     MysqlLog(ChangeLogFactory factory, Map<String, List<Rule>> rulesByCache) {
@@ -60,6 +66,10 @@ final class MysqlLog implements ChangeLog {
         return settings.getOrDefault("version", "").contains("MariaDB");
     }
 
+    /**
+     * Checks the server's settings, the privileges and the rules without changing data. Reports all problems at once, with the SQL that
+     * fixes them.
+     */
     @Override
     public CheckResult check(Consumer<String> warnings) throws SQLException, InterruptedException {
         Login login = factory.logins().get();
@@ -68,6 +78,7 @@ final class MysqlLog implements ChangeLog {
         String gateTable = factory.gateSql().table();
         try {
             Row.queryAll(connection(), factory.gateQuery());
+            // EXPLAIN tests the write privileges without writing.
             Row.executeUnprepared(connection(), "explain " + insertHeartbeatRowSql());
             Row.executeUnprepared(connection(), "explain update " + gateTable + " set version = 0 where id = 2");
         } catch (SQLException e) {
@@ -178,6 +189,7 @@ final class MysqlLog implements ChangeLog {
 
     private void openBinlog(Login login) throws SQLException, InterruptedException {
         MysqlTables.Table gateTable = new MysqlTables.Table(factory.gateSql().schema(), "lockstep_gate");
+        // A random ID in the upper half of the 32-bit range. Each binlog reader needs its own.
         long replicaServerId = (1L << 31) | (factory.newToken() & Integer.MAX_VALUE);
         new BinlogConnection(login, connection())
                 .open(
@@ -196,6 +208,8 @@ final class MysqlLog implements ChangeLog {
         // Throws if the server is not the primary.
         ChangeLogFactory.parseGateRow(Row.queryOne(connection(), factory.gateQuery()));
         openBinlog(login);
+        // Read the metadata after opening the binlog, so that no DDL is missed. The result lists invalid rules, so the
+        // problems are ignored.
         tableMetadata.complete(readTableMetadata(new SetUpProblems()));
         if (Row.queryAll(connection(), "select id from " + factory.gateSql().table() + " where id = 2")
                 .isEmpty()) {
@@ -215,7 +229,8 @@ final class MysqlLog implements ChangeLog {
     @Override
     public GateReply writeHeartbeat(long token) throws SQLException {
         ResolvedRules resolved = tableMetadata.join().rules();
-        // A grant or a new table may have made an invalid rule valid.
+        // A grant or a new table may have made an invalid rule valid. The exception clears the caches and restarts the
+        // follower.
         if (!resolved.errorsByCache().isEmpty()
                 && !readTableMetadata(new SetUpProblems()).rules().equals(resolved)) {
             throw new LogGapException(ClearCause.DDL, "a followed table was altered");
@@ -224,6 +239,7 @@ final class MysqlLog implements ChangeLog {
         return ChangeLogFactory.parseGateRow(Row.queryOne(connection(), factory.gateQuery()));
     }
 
+    /** Returns the next changes once queries can see them. A key that was deleted earlier could be refilled with the old value. */
     @Override
     public ChangeBuffer.Batch take(long timeoutNanos) throws SQLException, InterruptedException {
         TimeUnit.NANOSECONDS.sleep(

@@ -16,10 +16,11 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The MySQL or MariaDB tables that caches depend on, resolved from their {@code table(column)} rules. Includes the tables whose foreign
- * keys cascade into them.
+ * The MySQL or MariaDB tables whose binlog changes invalidate caches, resolved from each cache's rules. The rule {@code offer(product_id)}
+ * means that a changed row of {@code offer} invalidates the key in its column {@code product_id}. With {@code offer(*)}, any change clears
+ * the cache. Tables whose foreign keys cascade into these tables are included.
  *
- * @param rules which caches have valid rules
+ * @param rules for each cache, the types of its key columns, or the error in its rules
  */
 record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.ResolvedRules rules) {
 
@@ -135,6 +136,7 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
         }
 
         void resolve(Rule rule) throws SQLException {
+            // Without a schema in the rule, use the default schema as a quoted (true) identifier.
             Table table = findTable(
                     rule, Objects.requireNonNullElse(rule.schema(), new SqlIdentifier(schema, true)), rule.table());
             if (table == null) {
@@ -214,6 +216,7 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
                                 + " key. Or write " + rule.table() + "(*)");
                 return null;
             }
+            // PADDED_TEXT is text whose trailing spaces MySQL ignores in comparisons.
             kinds.add(isText ? KeyKind.PADDED_TEXT : KeyKind.INTEGER);
             return new KeyColumn(
                     cache,

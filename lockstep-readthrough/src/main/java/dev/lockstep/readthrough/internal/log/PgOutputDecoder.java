@@ -13,7 +13,9 @@ final class PgOutputDecoder {
 
     static final String HEARTBEAT_PREFIX = "lockstep";
 
+    /** For each table, the caches that depend on it and the column that holds their key. Without a column, any change clears the cache. */
     private final Map<Integer, List<PostgresTables.Dependency>> dependenciesByOid;
+
     private final ChangeBuffer buffer;
     private final Map<Integer, List<String>> columnNamesByOid = new HashMap<>();
 
@@ -73,7 +75,7 @@ final class PgOutputDecoder {
         }
     }
 
-    /** Reads up to two rows, the old and the new one. Returns whether any had the column. */
+    /** Adds the key column's values in the old and the new row to the buffer. Returns false if neither row has that column. */
     private boolean readKeys(ByteBuffer rows, int keyColumnIndex, PostgresTables.Dependency dependency) {
         boolean hasKey = false;
         while (keyColumnIndex >= 0 && rows.hasRemaining()) {

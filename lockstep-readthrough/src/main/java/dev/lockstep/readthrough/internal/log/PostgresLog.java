@@ -20,10 +20,11 @@ import org.postgresql.replication.fluent.logical.ChainedLogicalStreamBuilder;
 
 /**
  * Reads cache invalidations from PostgreSQL 14 or later by logical replication: pgoutput from a temporary slot, for the publication
- * {@code lockstep}.
+ * {@code lockstep}. A reader thread decodes the stream into a buffer, which {@code take} drains.
  *
- * <p>Its consumer, the <em>follower</em>, commits heartbeats as logical messages. Reading one back shows that all earlier changes have
- * arrived.
+ * <p>The consumer, the <em>follower</em>, deletes the keys of changed rows in Redis. It also commits heartbeats as logical messages.
+ * Reading one back shows that all earlier changes have arrived. The <em>gate</em> is the caches' state row in {@code lockstep_gate}; its
+ * query also identifies the server.
  */
 final class PostgresLog implements ChangeLog {
 
@@ -64,12 +65,16 @@ final class PostgresLog implements ChangeLog {
             from pg_prepared_xacts order by 2 desc limit 1""";
 
     private final ChangeLogFactory factory;
+    /** The tables and key columns that each cache depends on. */
     private final Map<String, List<Rule>> rulesByCache;
+
     private final String slotName;
     private final ChangeBuffer buffer = new ChangeBuffer();
     private final LogResources resources = new LogResources();
     private @Nullable PostgresQueries queries;
+    /** Describes the tables and the publication when the log was opened. The stream omits DDL, so each heartbeat compares this instead. */
     private String catalogFingerprint = "";
+
     private long lastBatchNanos;
     private volatile boolean streaming;
 
@@ -83,6 +88,7 @@ final class PostgresLog implements ChangeLog {
         return Objects.requireNonNull(queries);
     }
 
+    /** Checks the server's settings, the privileges and the rules. Reports all problems at once, with the SQL that fixes them. */
     @Override
     public CheckResult check(Consumer<String> warnings) throws SQLException {
         Login login = factory.logins().get();
@@ -167,6 +173,7 @@ final class PostgresLog implements ChangeLog {
         ChangeLogFactory.parseGateRow(queries().queryOne(factory.gateQuery())); // throws unless this is the primary
         PostgresTables tables = PostgresTables.read(queries(), factory.schemas(), rulesByCache, new SetUpProblems());
         catalogFingerprint = tables.fingerprint();
+        // If no cache has valid rules, there is nothing to stream.
         if (tables.rules().keyKindsByCache().isEmpty()) {
             return tables.rules();
         }
@@ -175,7 +182,8 @@ final class PostgresLog implements ChangeLog {
         // that this thread can enforce the WAL limit.
         LogResources.startReader(() -> readLoop(replication, new PgOutputDecoder(tables.dependenciesByOid(), buffer)));
         await(() -> streaming, SLOT_TIMEOUT_NANOS);
-        // A commit from before the slot may still be invisible.
+        // A commit from before the slot is not in the stream, and may still be invisible. Wait until all older
+        // transactions have ended.
         String ownXid = queries().queryOne("select pg_current_xact_id()::text").text(0);
         await(() -> queries()
                 .queryOne("select pg_snapshot_xmin(pg_current_snapshot()) > ?::xid8", ownXid)
@@ -184,7 +192,10 @@ final class PostgresLog implements ChangeLog {
         return tables.rules();
     }
 
-    /** A pooler that ignores the startup parameter {@code replication} hands out a shared session, which must get no settings. */
+    /**
+     * Checks that this is a real replication connection. A pooler may ignore the parameter {@code replication} and hand out a shared
+     * session, whose settings must not be changed.
+     */
     private static void requireWalSender(Connection replication) throws SQLException {
         try {
             Row.executeUnprepared(replication, "IDENTIFY_SYSTEM");
@@ -211,6 +222,7 @@ final class PostgresLog implements ChangeLog {
             Row.executeUnprepared(replication, "set " + setting);
         }
         PGConnection postgres = replication.unwrap(PGConnection.class);
+        // Let close() cancel the creation of the slot while it blocks.
         AtomicBoolean isWaiting = new AtomicBoolean(true);
         resources.add(() -> {
             if (isWaiting.get()) {
@@ -286,6 +298,10 @@ final class PostgresLog implements ChangeLog {
         }
     }
 
+    /**
+     * Commits a heartbeat, and returns the gate. After DDL it throws {@code LogGapException}, which clears the caches and restarts the
+     * follower.
+     */
     @Override
     public GateReply writeHeartbeat(long token) throws SQLException {
         checkServer();
@@ -303,7 +319,10 @@ final class PostgresLog implements ChangeLog {
         return gate;
     }
 
-    /** A commit appears in the log before it is visible. Waits for that, or a deleted key could be refilled with the old value. */
+    /**
+     * Returns the next changes once queries can see them. A commit appears in the log before it is visible, and a key that was deleted in
+     * between could be refilled with the old value.
+     */
     @Override
     public ChangeBuffer.Batch take(long timeoutNanos) throws SQLException, InterruptedException {
         LockSupport.parkNanos(

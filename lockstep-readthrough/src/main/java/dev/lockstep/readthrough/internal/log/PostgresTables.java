@@ -12,10 +12,14 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The PostgreSQL tables that caches depend on, resolved from their {@code table(column)} rules and checked for logical replication.
+ * The PostgreSQL tables whose changes invalidate caches, resolved from each cache's rules. The rule {@code offer(product_id)} means that a
+ * changed row of {@code offer} invalidates the key in its column {@code product_id}. With {@code offer(*)}, any change clears the cache.
+ *
+ * <p>Changes arrive by logical replication. So each table must be published, and its replica identity must include the key column, or the
+ * stream would lack the old key. Each violation is reported as a problem, with the SQL that fixes it where possible.
  *
  * @param dependenciesByOid by the OID of each table and partition
- * @param rules which caches have valid rules
+ * @param rules for each cache, the types of its key columns, or the error in its rules
  * @param fingerprint changes with any DDL on the tables or the publication, neither of which appears in the replication stream
  */
 record PostgresTables(
@@ -88,7 +92,10 @@ record PostgresTables(
     private static final String IN_SCHEMA =
             "a.relnamespace in (select pnnspid from pg_publication_namespace where pnpubid = p.oid)";
 
-    /** The name and the columns of an index that can be a table's replica identity, with one more column. No row if there is none. */
+    /**
+     * Proposes a unique index as a table's replica identity: the columns of its primary key and current identity, plus the cache's key
+     * column. Columns: 0 index name, 1 column list. Returns no row if no such index qualifies.
+     */
     private static final String IDENTITY_INDEX_QUERY = """
             select format('lockstep_%s_%s', attrelid, left(md5(string_agg(attname, ',' order by attnum)), 6)), string_agg(quote_ident(attname), ', ' order by attnum)
             from pg_attribute a where attrelid = ?::oid and (attname = ? or exists (select from pg_index
@@ -197,6 +204,7 @@ record PostgresTables(
                     tableOid,
                     Objects.toString(column, ""));
             List<String> unpublished = new ArrayList<>();
+            // Columns used here: 0 OID, 1 name, 2 kind, 3 published rows, 7 DDL fingerprint.
             for (Row table : tree) {
                 fingerprint.append(table.text(7)).append(';');
                 dependenciesByOid
@@ -227,10 +235,13 @@ record PostgresTables(
         private @Nullable String findTableOid(Rule rule) throws SQLException {
             List<Row> tables = queries.queryAll(TABLES_QUERY, rule.table().text());
             SqlIdentifier schema = rule.schema();
+            // findByName() matches the given column against a name. True selects PostgreSQL's rules for the case of
+            // names.
             Row schemaRow = schema == null ? null : Row.findByName(tables, 0, schema, true);
             List<String> searchPath =
                     schema == null ? schemas : schemaRow == null ? List.of() : List.of(schemaRow.text(0));
-            // What the application's own SQL would find comes before a name in another case.
+            // First try the name as PostgreSQL would resolve it in the application's SQL. Only then accept a name in
+            // another case.
             for (SqlIdentifier name : List.of(rule.table().foldedForPostgresql(), rule.table())) {
                 for (String schemaName : searchPath) {
                     Row table = Row.findByName(
@@ -290,7 +301,8 @@ record PostgresTables(
             if (!table.text(3).isEmpty() && !table.text(3).equals("all")) {
                 problems.add(rule, "needs all rows of " + name + ". Remove its filter from the publication lockstep");
             }
-            // The replica identity is sufficient (4, 5), and has no unpublished generated column (9).
+            // Nothing to fix if the table has a replica identity (4) that includes the key column, if any (5), and no
+            // unpublished generated column (9).
             if (table.isTrue(column == null ? 4 : 5) && !table.isTrue(9)) {
                 return true;
             }

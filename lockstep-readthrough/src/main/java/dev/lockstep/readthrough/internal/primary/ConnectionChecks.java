@@ -25,7 +25,9 @@ public final class ConnectionChecks {
     /**
      * The result of the last check of which server a connection reads from.
      *
+     * @param verifier ran the check. It queries a connection's server, and compares it with the primary known to its tracker
      * @param primaryChangeCount how often the primary had changed by then; -1 forces a new check
+     * @param origin the server that answered, and its role
      */
     public record LastCheck(PrimaryVerifier verifier, long primaryChangeCount, ReadOrigin origin) {
 
@@ -33,6 +35,7 @@ public final class ConnectionChecks {
             return origin.hasAllCommits();
         }
 
+        /** Whether this result still applies: the tracker is up to date, and the primary has not changed since the check. */
         public boolean isCurrent(PrimaryVerifier currentVerifier) {
             return currentVerifier == verifier
                     && currentVerifier.tracker.isCurrent()
@@ -118,13 +121,15 @@ public final class ConnectionChecks {
      * Whether this connection has read only the latest committed data. Call it after the load, since a transaction may write at any time.
      *
      * @param predatesLookup whether the connection was in use before the cache lookup
-     * @param forbidsDirtyReads whether the server has just reported so, which saves the driver's query
+     * @param forbidsDirtyReads true if the isolation level is already known to be above READ UNCOMMITTED, which saves a query
      */
     public boolean readsLatestCommitted(Connection connection, boolean predatesLookup, boolean forbidsDirtyReads)
             throws SQLException {
         if (!predatesLookup || connection.getAutoCommit()) {
             return forbidsDirtyReads || connection.getTransactionIsolation() != Connection.TRANSACTION_READ_UNCOMMITTED;
         }
+        // An older transaction may see an old snapshot, or its own writes. Accept it only if the database confirms
+        // that it runs at READ COMMITTED and has written nothing.
         String condition = dialectOf(connection).readsLatestCommittedExpression(connection.getMetaData());
         return condition != null && Sql.queryBoolean(connection, condition);
     }

@@ -21,12 +21,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Tracks the database primary for never-older caches, which must not return a value older than the last commit. The primary is the server
- * on which the cache's dedicated connection reads the <em>gate</em>, the versioned row in {@code lockstep_gate}.
+ * on which the cache's dedicated connection reads the <em>gate</em>, the versioned row in {@code lockstep_gate}. The row carries the
+ * <em>tag</em> (a hash of identity and start time) of the server on which it was written.
  *
- * <p>That connection may still lead to a former primary that accepts writes. There are two signs of this. The row may carry another
- * server's tag (a hash of identity and start time), which means that it arrived by replication. Or another server may have a later version
- * of the row. The connection is then replaced until it leads elsewhere. If new connections keep leading to the same server, that server is
- * accepted as the primary again.
+ * <p>After a switchover from server A to its <em>successor</em> B, that connection may still lead to A, which may still accept writes.
+ * There are two signs of this: A's row has B's tag, so it arrived by replication; or B has written a version at least as high as A's. The
+ * connection is then replaced until it leads elsewhere. If new connections keep leading to A, then A is accepted as the primary again.
  */
 public final class GatePrimaryTracker extends PrimaryTracker {
 
@@ -56,7 +56,7 @@ public final class GatePrimaryTracker extends PrimaryTracker {
     /** When readers first found the dedicated connection missing; null while it works. */
     private volatile @Nullable Long disconnectedSinceNanos;
 
-    /** Guarded by the dedicated connection's lock. */
+    /** Limits how often the dedicated connection is replaced. Guarded by that connection's lock. */
     private DiscardBudget discardBudget;
 
     /** @param tryReadGate reads the gate, which calls {@link #onGateRead}, and returns whether it succeeded */
@@ -97,6 +97,7 @@ public final class GatePrimaryTracker extends PrimaryTracker {
             tagByServer.remove(rowServer);
         }
         discardBudget = new DiscardBudget(dialect);
+        // A valid row has this server's own tag.
         if (row.isValid()) {
             tagByServer.put(rowServer, table.serverTag());
         }
@@ -116,6 +117,7 @@ public final class GatePrimaryTracker extends PrimaryTracker {
             if (!before.isEmpty()) {
                 formerPrimaries.add(before);
             }
+            // Count a change of primary, unless this is the first primary that the process sees.
             if (!formerPrimaries.isEmpty()) {
                 onPrimaryChanged();
             }
@@ -138,6 +140,7 @@ public final class GatePrimaryTracker extends PrimaryTracker {
         return server.equals(primaryServer);
     }
 
+    /** Returns the role of the server that answered on an application connection. */
     @Override
     public ReadOrigin classify(String server, boolean readOnly) {
         if (readOnly) {
@@ -157,6 +160,7 @@ public final class GatePrimaryTracker extends PrimaryTracker {
                 : new ReadOrigin(ReadOrigin.Kind.SUCCESSOR, server);
     }
 
+    /** Accepts a server as the new primary if it wrote its gate row itself, with at least the latest known version. */
     @Override
     boolean tryAcceptSuccessor(Connection connection, String server) {
         try {
@@ -196,12 +200,16 @@ public final class GatePrimaryTracker extends PrimaryTracker {
         return !primaryServer.isEmpty() && nanoClock.getAsLong() - lastReadNanos < GateSnapshot.VALIDITY_NANOS;
     }
 
+    /** False: a server cannot be demoted and promoted again without this tracker counting a change. */
     @Override
     public boolean mayMissChanges() {
         return false;
     }
 
-    /** A process that resumes after a pause may have lost its dedicated connection, and must not trust others until it has a new one. */
+    /**
+     * Waits up to a second for a fresh read of the gate. A process that resumes after a pause may have lost its dedicated connection, and
+     * cannot identify the primary until it has reconnected.
+     */
     @Override
     void awaitCurrent() {
         while (!primaryServer.isEmpty()

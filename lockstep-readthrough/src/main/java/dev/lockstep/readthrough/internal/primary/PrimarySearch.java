@@ -7,8 +7,11 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /**
- * One caller's search for a connection to the database's primary. It aborts each connection that leads elsewhere, so that the pool opens
- * another. Not thread-safe.
+ * One caller's search for a connection to the database's primary. After a failover, a pool may still hold connections to other servers. The
+ * search aborts each such connection, so that the pool opens another.
+ *
+ * <p>The search fails if new connections lead to the wrong server too. If a primary is available at that time, the DataSource evidently
+ * points to a replica on purpose, and that server is recorded as an <em>intended</em> replica. Not thread-safe.
  */
 public final class PrimarySearch {
 
@@ -54,10 +57,7 @@ public final class PrimarySearch {
             return failure != null && failure.intended && failure.primaryChangeCount == tracker.changeCount();
         }
 
-        /**
-         * Whether the backoff has passed. It is a quarter of the time for which searches have kept failing beyond the initial period, up to
-         * the maximum.
-         */
+        /** Whether to search again after failures at this server. The backoff is (time spent failing - 10 s) / 4, and at most 30 s. */
         private boolean isRetryDue(String server) {
             Failure failure = failureByServer.get(server);
             return failure == null
@@ -97,6 +97,8 @@ public final class PrimarySearch {
 
     /** Aborts the connection if another one may reach the primary, and returns whether it did. */
     public boolean discardIfWrongServer(Connection connection, ReadOrigin origin) {
+        // A SUCCESSOR is a newly found primary. With SPLIT_BY_PROXY, a proxy routes each statement, so another
+        // connection would not help. OTHER is a replica or an unrelated server.
         boolean isWrong = switch (origin.kind()) {
             case PRIMARY, SUCCESSOR, SPLIT_BY_PROXY -> false;
             case FORMER_PRIMARY -> true;

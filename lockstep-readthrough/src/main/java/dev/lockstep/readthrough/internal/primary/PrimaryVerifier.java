@@ -22,13 +22,15 @@ public final class PrimaryVerifier {
 
     private static final Logger log = LoggerFactory.getLogger(PrimaryVerifier.class);
 
-    /** A proxy that sends a fifth of the statements to replicas passes this many probes once in 1,000 times. */
+    /** With this many probes, a proxy that sends a fifth of the statements to replicas goes undetected about once in 1,000 times. */
     private static final int PROBE_COUNT = 32;
 
     /** @param forbidsDirtyReads false also if that is not known */
     public record ServerStatus(String server, boolean readOnly, boolean forbidsDirtyReads) {}
 
+    /** Knows the current and former primaries, and so can classify a server. */
     public final PrimaryTracker tracker;
+    /** The servers for which discarding pooled connections did not lead to the primary. Held here for callers to share. */
     public final PrimarySearch.Failures failedSearches;
     /** The start of a status query that a proxy routes like a plain read. The isolation expression is appended to it. */
     private final String readRouteQuery;
@@ -77,7 +79,7 @@ public final class PrimaryVerifier {
         return readWriteSplit;
     }
 
-    /** Prepares a connection in autocommit for a load. May begin a transaction on it. */
+    /** Prepares a connection in autocommit for a load, and returns the server that will answer, with its role. May begin a transaction. */
     public ReadOrigin prepareForLoad(Connection connection) throws SQLException {
         if (!loadsProbed) {
             detectReadWriteSplit(connection);
@@ -149,6 +151,7 @@ public final class PrimaryVerifier {
             markReadWriteSplit();
             return new ReadOrigin(ReadOrigin.Kind.SPLIT_BY_PROXY, readRoute.server);
         }
+        // Other pooled connections may lead to this server too. The tracker assumes so for an hour.
         if (writeRoute.readOnly || origin.kind() == ReadOrigin.Kind.FORMER_PRIMARY) {
             tracker.suspectReplicaConnections();
         }

@@ -8,12 +8,14 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * This process's last read of the <em>gate</em>, a database row. For each Redis slot range, the gate holds the random <em>epoch ID</em>
- * that valid entries carry, or marks the range as <em>closed</em> (caching is disabled). For each cache, it may hold a <em>lease</em>: how
- * long near (in-process) caches may serve a deleted key. Each change of a lease has a unique revision.
+ * This process's last read of the <em>gate</em>, a database row that protects a Redis cache from deletions lost in a failover. For each
+ * Redis slot range, the gate holds the random <em>epoch ID</em> that valid entries carry, or marks the range as <em>closed</em> (caching is
+ * disabled). For each cache, it may hold a <em>lease</em>: how long near (in-process) caches may serve a deleted key. Each change of a
+ * lease has a unique revision.
  *
- * <p>A snapshot is trusted for {@link #VALIDITY_NANOS}, counted from before its query. So once a process has known an epoch for that long,
- * no process still trusts an older epoch. Writers wait for this before they commit. Times are from the process's monotonic clock.
+ * <p>Readers trust a snapshot for one second, counted from before its query. So if this process first sees a new epoch at time T, other
+ * processes may serve entries of the old epoch until T + 1 s. A writer must not commit before then, which is why the snapshot records T.
+ * Times are from the process's monotonic clock.
  *
  * @param version the row's version
  * @param queriedAtNanos the time just before the query
@@ -70,8 +72,8 @@ public record GateSnapshot(GateState state, long version, long queriedAtNanos, M
     }
 
     /**
-     * Since when this process has known all these slots as closed, or the fallback if one is open. The epoch that reopens them makes no
-     * writer wait again, since every older snapshot that is still trusted has them closed.
+     * Returns since when this process has known all these slots as closed, or the fallback if any is open. Writers need not wait again when
+     * the slots reopen, since a process that still sees them as closed serves nothing from them.
      */
     private long closedSinceNanos(SlotRange slots, long fallbackNanos) {
         Long latestNanos = null;
@@ -109,7 +111,10 @@ public record GateSnapshot(GateState state, long version, long queriedAtNanos, M
                 : NearLease.MAX_DURATION.toNanos();
     }
 
-    /** Whether all writers wait long enough for a near cache with a lease of this length. */
+    /**
+     * Whether a near cache with a lease of this length may serve hits. The gate's lease must be at least as long. It must also be old
+     * enough that all writers have seen it, and that the deletions of earlier writers have reached the near cache.
+     */
     public boolean allowsNearHits(int leaseId, long leaseNanos, long nowNanos) {
         NearLease lease = state.lease(leaseId);
         return lease != null

@@ -86,6 +86,8 @@ public record GateState(List<SlotEpoch> epochs, List<NearLease> leases) {
                     && EntryFormat.isAlphanumeric(fields[1])
                     && (fields[2].isEmpty() || EntryFormat.isAlphanumeric(fields[2]));
             int firstSlot = wellFormed ? Integer.parseInt(fields[0]) : -1;
+            // Reject a malformed range (-1), ranges out of order or bounds, and a first range that does not start at
+            // slot 0.
             if (firstSlot < minFirstSlot || firstSlot > SlotRange.ALL.last() || (minFirstSlot == 0 && firstSlot > 0)) {
                 throw new IllegalArgumentException("The state of lockstep_gate cannot be read at \"" + part
                         + "\". Set it to '' and add 1 to its version: the cache starts empty, and"
@@ -159,7 +161,7 @@ public record GateState(List<SlotEpoch> epochs, List<NearLease> leases) {
 
     /**
      * Whether keys whose Redis name differs from their {@code toString()} may be cached. Writers of Lockstep's first release would not
-     * delete them, so this requires a flag, stored as a special lease, that no such process is running.
+     * delete them. So this requires the flag that no process of that release is running. The flag is stored as a dummy lease.
      */
     public boolean allowsNormalizedKeys() {
         return leases.contains(NearLease.NO_LEGACY_PROCESSES);

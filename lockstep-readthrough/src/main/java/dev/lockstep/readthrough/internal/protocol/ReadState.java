@@ -90,7 +90,10 @@ public record ReadState(
         LOAD_UNCACHED
     }
 
-    /** Begins a read with a state of the gate that this process trusts now. */
+    /**
+     * Begins a read with a current state of the gate. If the gate has closed either slot (disabled caching for it), the read bypasses
+     * Redis.
+     */
     static ReadState start(GateState gate, int keySlot, int generationSlot, String readId) {
         return start(gate, keySlot, generationSlot, readId, GenerationPolicy.LONG_LIVED);
     }
@@ -187,12 +190,17 @@ public record ReadState(
                 Step.FILL, keyEpoch, generationEpoch, readId, keyEntry, generationEntry, loaded, generationPolicy);
     }
 
+    /**
+     * Chooses the next step from the entries at the key and at the generation key. The parse methods return null for an entry that is
+     * missing, or belongs to another epoch or generation.
+     */
     private ReadState evaluateEntries(@Nullable String keyEntry, @Nullable String generationEntry) {
         boolean claimed = claim().equals(keyEntry);
         if (!claimed && EntryFormat.isClaim(keyEntry, keyEpoch.epochId())) {
             return transitionTo(Step.AWAIT_OTHER_LOAD, null, null);
         }
         String generation = EntryFormat.parseGeneration(generationEntry, generationEpoch.epochId());
+        // If the cache limits staleness by the token's TTL, its policy rejects tokens that live too long.
         if (generation == null || !generationPolicy.accepts(generation)) {
             return transitionTo(Step.CREATE_GENERATION, keyEntry, generationEntry);
         }

@@ -18,9 +18,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Lets a soon-equal (eventually consistent) cache notice invalidations by legacy writers, which run Lockstep's first release.
  *
- * <p>Some keys, such as sets, are stored under a normalized name. A legacy writer deletes only the key's plain {@code toString()}, and a
- * soon-equal cache cannot tell whether such a writer is running. So readers keep a <em>guard key</em> under the plain name, and use the
- * value only while the guard exists.
+ * <p>Some keys are stored under a normalized name: for example, the set {@code [2, 1]} as {@code [1, 2]}. A legacy writer deletes only the
+ * plain {@code toString()}, here {@code [2, 1]}, and a soon-equal cache cannot tell whether such a writer is running. So readers keep a
+ * <em>guard key</em> under the plain name, and use the value only while the guard exists.
  *
  * <p>A reader that finds no guard sets a claim (a unique placeholder) there, deletes the value, and then turns its claim into the guard. If
  * a writer's deletion preceded the claim, the stale value is now gone. A later deletion removes the claim or the guard.
@@ -61,6 +61,7 @@ public final class LegacyKeyGuard {
     CompletionStage<EntryReply> readGuarded(
             String guardKey, RedisKey valueKey, ReadState state, Supplier<CompletionStage<EntryReply>> read) {
         String claim = state.claim();
+        // The epoch ID is part of each claim's text. It is needed here to recognize the claims of other readers.
         String epochId = state.keyEpoch().epochId();
         return claimGuardKey(guardKey, claim, epochId)
                 .thenCompose(reply -> claim.equals(reply.text())
@@ -75,6 +76,7 @@ public final class LegacyKeyGuard {
     private CompletionStage<EntryReply> claimGuardKey(String guardKey, String claim, String epochId) {
         return entries.getOrClaim(guardKey, claim, spec.claimTtlMillis()).thenCompose(reply -> {
             String current = reply.text();
+            // getOrClaim() returns the previous value. Null means that the claim was set, unless the command failed.
             if (current == null) {
                 return completed(
                         reply.replicationId().isEmpty() ? reply : new EntryReply(claim, reply.replicationId()));

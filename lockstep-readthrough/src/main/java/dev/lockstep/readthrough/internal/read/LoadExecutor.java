@@ -27,9 +27,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Runs a cache's loader on connections of the application's pool, after checking whether they lead to the database's primary.
  *
- * <p>Concurrent loads of a key are coalesced within this process. A caller shares only a load that began after its read and whose result is
- * cacheable. In a never-older (strongly consistent) cache, only the primary's results are cacheable, so sharing returns no stale value. A
- * soon-equal (eventually consistent) cache that accepts replicas also shares and caches their results, which may be stale.
+ * <p>Concurrent loads of a key are coalesced within this process. A caller shares only a load that began after its own read, since an
+ * earlier load may have missed a commit. The result must also be cacheable. In a never-older (strongly consistent) cache, only the
+ * primary's results are cacheable. A soon-equal (eventually consistent) cache that accepts replicas also shares and caches their results,
+ * which may be stale.
  */
 public final class LoadExecutor<K, V> {
 
@@ -149,7 +150,10 @@ public final class LoadExecutor<K, V> {
         return new LoadException("The value could not be loaded: " + e.getMessage(), e);
     }
 
-    /** Checks whether the DataSource leads to a primary, before a switchover can change that. */
+    /**
+     * Checks at startup whether the DataSource leads to a primary. If so, replicas that answer after a later switchover are not mistaken
+     * for the application's choice.
+     */
     public void probeDataSource() {
         try (Connection connection = dataSource.getConnection()) {
             boolean autocommit = connection.getAutoCommit();
@@ -186,10 +190,13 @@ public final class LoadExecutor<K, V> {
                     if (verifier == null) {
                         return runTimed(work, connection, true, startNanos);
                     }
+                    // Queries which server answers. hasAllCommits() is true for the known primary, and for a newly
+                    // promoted one.
                     ReadOrigin origin = verifier.prepareForLoad(connection);
                     if (origin.hasAllCommits()) {
                         replicaPolicy.onPrimaryFound();
-                        // Writers' locks were checked on the known primary, which says nothing about its successor.
+                        // A never-older read has checked for concurrent writers, but only on the known primary. So it
+                        // must not cache a result from a newly promoted one.
                         boolean cacheable =
                                 origin.kind() == ReadOrigin.Kind.PRIMARY || agreement == Agreement.SOON_EQUAL;
                         return runTimed(work, connection, cacheable, startNanos);

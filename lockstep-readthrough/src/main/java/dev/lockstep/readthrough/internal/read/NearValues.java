@@ -26,29 +26,39 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The in-process near cache in front of a cache's Redis entries.
+ * The in-process near cache in front of a cache's Redis entries. It holds local copies of Redis replies, and serves a value only if those
+ * copies pass the same checks as a read from Redis:
  *
- * <p>A hit is validated by {@link ReadState} like a read from Redis. The value and its generation token (whose deletion clears the
- * namespace) must match the replication ID and epoch ID in the gate, the database row that changes with each failover.
+ * <ul>
+ *   <li>No failover has invalidated them: they match the <em>gate</em>, a database row with each slot's current replication ID and a random
+ *       epoch ID.
+ *   <li>The value's namespace (a part of the cache) has not been cleared. A value carries the <em>generation token</em>, a random ID, of
+ *       its namespace and of each parent namespace. Clearing a namespace deletes the <em>generation key</em> that holds its token.
+ *   <li>The value belongs to this key: it carries the key's <em>fingerprint</em>, a hash that distinguishes keys with the same Redis name.
+ * </ul>
  *
- * <p>The {@link NearCache} serves a key for at most one <em>lease</em> after its deletion in Redis. A writer waits that long between the
- * deletion and its commit. So once the commit is visible, no reader gets an older value from here.
+ * <p>A local copy may be served for at most one <em>lease</em> after its deletion in Redis. In a strongly consistent cache, a writer waits
+ * that long between the deletion and its commit. So once the commit is visible, no reader gets an older value from here.
  *
  * <p>A value is fetched in the background after a hit in Redis. Right after a load, that fetch would mostly find only the loader's
  * placeholder.
  */
 public final class NearValues<K, V> implements AutoCloseable {
 
+    /** Identifies this cache's lease in the gate, from which writers learn how long to wait. */
     private final int leaseId;
+
     private final CacheConfig<V> spec;
     private final Gate gate;
+    /** Reloads values in the background if they are hit shortly before their expiry. */
     private final Refreshes<K, V> refreshes;
+
     private final LegacyKeyGuard legacyGuard;
     private final long leaseNanos;
     private final NearCache<String, NearEntry<V>> nearCache;
     public final LongAdder hits = new LongAdder();
 
-    /** @param view of the servers where the values are */
+    /** @param view the Redis client from which values are fetched */
     public NearValues(
             Keyspace keyspace,
             CacheConfig<V> spec,
@@ -63,7 +73,8 @@ public final class NearValues<K, V> implements AutoCloseable {
         this.legacyGuard = legacyGuard;
         CacheConfig.NearSpec near = Objects.requireNonNull(spec.near());
         leaseNanos = near.lease().toNanos();
-        // Any consistency will do: the lease bounds the age of cached replies, and others are not used.
+        // Any read consistency will do: this class uses only replies that the near cache has kept, and the lease
+        // bounds their staleness.
         nearCache = NearCache.over(
                 view.codec(NearEntry.<V>codec()).reading(Consistency.any()),
                 NearCacheSpec.entries(
@@ -77,16 +88,18 @@ public final class NearValues<K, V> implements AutoCloseable {
      */
     public @Nullable LookupResult<V> find(Keyspace keyspace, K key) {
         GateState state = gate.currentState(); // a snapshot, up to one second old
+        // Serve nothing until all writers are known to wait for this cache's lease.
         if (state == null || !gate.allowsNearHits(leaseId, leaseNanos)) {
             return null;
         }
         KeyText keyText = keyspace.textOf(key);
-        // Writers of Lockstep's first release delete normalized keys under another name.
+        // A normalized key has a Redis name other than its toString(), such as [1, 2] for the set [2, 1]. Writers of
+        // Lockstep's first release delete only the toString() name, so the gate may forbid such keys.
         if (keyText.isNormalized() && !state.allowsNormalizedKeys()) {
             return null;
         }
-        // Some keys have a guard key under that other name, whose absence reveals such a deletion. Here and below,
-        // kept() returns the locally cached reply, or null.
+        // An eventually consistent cache instead stores a marker (the guard key) under the toString() name. If the
+        // marker is gone, such a writer may have changed the value. kept() returns the local copy of a reply, or null.
         String guardKey = legacyGuard.guardKeyFor(keyspace, key, keyText);
         if (guardKey != null
                 && !LegacyKeyGuard.GUARD_VALUE.equals(
@@ -97,7 +110,10 @@ public final class NearValues<K, V> implements AutoCloseable {
         RedisKey generationKey = keyspace.generationKeyFor(redisKey);
         Tracked<NearEntry<V>> tracked = nearCache.kept(redisKey.key());
         NearEntry<V> entry = tracked == null ? null : tracked.value();
-        // Feed the cached replies to the state machine of a Redis read. Nothing is written, so the read ID is empty.
+        // Check the gate and the token by feeding the local copies to ReadState, the state machine of a Redis read.
+        // Its first step, GET_OR_CLAIM, takes the value and the token; any other first step means that caching is
+        // disabled. The policy says which tokens are acceptable. The empty argument is an ID that only a read that
+        // writes to Redis needs.
         ReadState readState =
                 ReadState.start(state, redisKey.slot(), generationKey.slot(), "", keyspace.generationPolicy());
         if (entry == null
@@ -108,8 +124,8 @@ public final class NearValues<K, V> implements AutoCloseable {
                         != ReadState.Step.HIT) {
             return null;
         }
-        // The value must also carry the current token of each parent namespace. A missing token makes the fingerprint
-        // null.
+        // The stored fingerprint ends with the token of each parent namespace. append() returns null if a token is
+        // missing or invalid.
         String fingerprint = keyText.fingerprint();
         for (Keyspace parent : keyspace.parents()) {
             RedisKey parentGenerationKey = parent.generationKeyForChildren();
@@ -151,7 +167,7 @@ public final class NearValues<K, V> implements AutoCloseable {
         return new EntryReply(entry == null ? null : entry.header, replicationId);
     }
 
-    /** The values of those of the keys that have one, in the order of the keys. */
+    /** Returns the values in the order of the keys, omitting keys that have no value. Passes near-cache misses to {@code fetchMissing}. */
     public Map<K, V> getAll(
             Keyspace keyspace, Collection<? extends K> keys, Function<Collection<K>, Map<K, V>> fetchMissing) {
         Map<K, Optional<LookupResult<V>>> hitsByKey = new LinkedHashMap<>();

@@ -33,16 +33,14 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Performs the I/O of cache reads, as directed by the {@link ReadState} of each key. The keys of one call share a Redis pipeline, one lock
- * check and one load.
+ * Performs the I/O of cache reads, as directed by each key's state machine. The keys of one call share a pipeline, lock check and load.
  *
  * <p>On a miss, a read sets a <em>claim</em> (a unique placeholder) at the key, checks that no writer holds the key's database lock, loads,
  * and replaces the claim by compare-and-set. Writers lock, delete the key, and then commit. So a load that races with a writer finds the
  * lock held or loses its claim, and leaves no stale value.
  *
- * <p>A hit must match three things: the <em>gate</em>, a database row whose epoch changes with each Redis failover; the namespace's
- * <em>generation token</em>, which is deleted to clear it; and the key's <em>fingerprint</em>, which distinguishes keys with the same Redis
- * name.
+ * <p>A hit must match the <em>gate</em> (a database row whose epoch changes with each Redis failover), the <em>generation token</em> (a
+ * Redis value that is deleted to clear a namespace), and the <em>fingerprint</em> (a hash that tells same-named keys apart).
  *
  * <p>To give up on Redis, a read passes {@code UNAVAILABLE} replies to its state, which leads to an uncached load.
  */
@@ -82,9 +80,13 @@ public final class ReadExecutor<K, V> {
 
     public final LongAdder waits = new LongAdder();
 
+    /** Renews this process's claims during their loads, and wakes local waiters afterwards. */
     private final ActiveClaims activeClaims;
+
     private final LegacyKeyGuard legacyGuard;
+    /** Lets a key bypass the cache for a while if caching makes its reads slower. */
     private final ReadCostMonitor costMonitor;
+
     private final Warnings warnings;
 
     /** The read of one key. */
@@ -120,14 +122,14 @@ public final class ReadExecutor<K, V> {
         @Nullable
         V value;
 
-        /** Whether it found no value in a Redis that answered. */
+        /** Whether Redis answered, but had no usable value. */
         boolean missed;
 
         long loadStartNanos;
 
         /** How often the database's primary had changed when the load began. */
         long primaryChangeCount;
-        /** Whether it waits past its deadline, for a load of this process. */
+        /** Whether this read waits past its deadline, because this process is still loading the key. */
         boolean waitExtended;
 
         boolean waitsAdaptively;
@@ -144,8 +146,7 @@ public final class ReadExecutor<K, V> {
         }
 
         private ReadState initialState() {
-            // A cache that is invalidated from the database's change log must not hold keys that the log would spell
-            // differently.
+            // If the database's change log invalidates this cache, skip keys that it never names, such as 017.
             boolean canBeInvalidated =
                     followedCache == null || !keyspace.keysInLog() || followedCache.canInvalidate(key, keyText.name());
             GateState gateState = !canBeInvalidated || costMonitor.isBypassed(valueKey) ? null : gate.currentState();
@@ -159,7 +160,7 @@ public final class ReadExecutor<K, V> {
                         keyspace);
                 gateState = null;
             }
-            // The initial gate state has all slots closed, so the read bypasses Redis.
+            // GateState.INITIAL disables caching for all slots, so the read bypasses Redis.
             ReadState initial = ReadState.start(
                     gateState == null ? GateState.INITIAL : gateState,
                     valueKey.slot(),
@@ -175,9 +176,8 @@ public final class ReadExecutor<K, V> {
             sentAtNanos = timeAndRandom.nanoClock().getAsLong();
             switch (state.nextStep()) {
                 case GET_OR_CLAIM -> {
-                    // The token must come from a primary. For never-older (strongly consistent) caches, entries.get
-                    // ensures that. Other caches use a plain GET, so it goes first: if the same node then accepts the
-                    // claim, it was still a primary.
+                    // The token must come from a primary. Eventually consistent caches read it with a plain GET, so
+                    // send that first: if the same node then accepts the claim, it was still a primary.
                     parentFingerprint = parentGenerations.fingerprintOf(keyspace);
                     cachedGeneration = recentGenerations.get(generationKey.key());
                     pendingGeneration = cachedGeneration == null ? entries.get(generationKey.key()) : null;
@@ -256,7 +256,7 @@ public final class ReadExecutor<K, V> {
             return state.nextStep() == ReadState.Step.LOAD;
         }
 
-        /** The caller has loaded the value by itself. */
+        /** Caches a value that the caller has loaded itself, provided that this read holds the claim. */
         @Override
         public void fill(String payload, long maxTtlMillis) {
             boolean decodable = isHeld();
@@ -421,7 +421,7 @@ public final class ReadExecutor<K, V> {
         return read.value;
     }
 
-    /** The values of the keys that have one, in the order of the keys. */
+    /** Returns the values in the order of the keys, omitting keys that have no value. */
     public Map<K, V> getAll(Keyspace keyspace, Collection<? extends K> keys) {
         List<Read> reads = new ArrayList<>();
         new LinkedHashSet<>(keys).forEach(key -> reads.add(new Read(keyspace, key)));
@@ -436,10 +436,7 @@ public final class ReadExecutor<K, V> {
         return values;
     }
 
-    /**
-     * Looks up a key for a caller that loads missing values itself. A miss includes this read's claim, which is not held if the value must
-     * not be cached.
-     */
+    /** Looks up a key for a caller that loads missing values itself. After a miss, the caller fills or closes the returned claim. */
     public LookupResult<V> lookUp(Keyspace keyspace, K key, WaitMode waitMode) {
         Read read = new Read(keyspace, key);
         read.waitsAdaptively = waitMode == WaitMode.ADAPTIVE;
@@ -513,6 +510,7 @@ public final class ReadExecutor<K, V> {
             read.state = read.state.rejectHit(); // of another key, or of another release of the application
             return false;
         }
+        // Long.MAX_VALUE means that the read ran no load.
         costMonitor.recordRead(read.valueKey, read.startNanos, read.missed, Long.MAX_VALUE);
         hits.increment();
         hitListener.onHit(read.keyspace, read.key, payload);

@@ -106,20 +106,27 @@ public final class Refreshes<K, V> {
         KeyText text = KeyText.of(key);
         RedisKey valueKey = keyspace.valueKey(text);
         RedisKey generationKey = keyspace.generationKeyFor(valueKey);
+        // ReadState is the state machine of a read. It supplies the expected and the new entry for each
+        // compare-and-set.
         ReadState readState = markForRefresh(valueKey, generationKey);
         if (readState == null || readState.nextStep() != ReadState.Step.LOAD) {
             return;
         }
+        // Passing the current time prevents sharing a load that began before the value was marked.
         LoadExecutor.LoadResult<String> loaded =
                 loads.load(key, timeAndRandom.nanoClock().getAsLong());
         if (!loaded.cacheable()) {
             return;
         }
         V value = Payload.decode(loaded.payload(), spec.codec());
+        // Add the fingerprint (a hash of the key's structure and the value's classes), and choose the TTL. A TTL of 0
+        // means not to cache.
         ExpiringPayload expiring = ExpiringPayload.of(
                 Payload.withFingerprint(loaded.payload(), text.fingerprint(), value), spec, timeAndRandom);
         readState = readState.afterLoad(expiring.payload());
         if (expiring.ttlMillis() > 0) {
+            // Some values are usable only while a second key exists, which detects deletions by Lockstep's first
+            // release. Give it the same TTL.
             legacyGuard.extendTtl(legacyGuard.guardKeyFor(keyspace, key, text), expiring.ttlMillis());
             entries.compareAndSet(valueKey.key(), readState.expectedEntry(), readState.newEntry(), expiring.ttlMillis())
                     .toCompletableFuture()

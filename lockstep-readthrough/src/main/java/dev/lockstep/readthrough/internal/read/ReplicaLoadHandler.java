@@ -29,7 +29,9 @@ public final class ReplicaLoadHandler {
 
     private final String cacheName;
     private final boolean neverOlder;
+    /** The user's setting: true allows replicas, false forbids them, and null means that the user has not chosen. */
     private final @Nullable Boolean replicasAllowed;
+
     private final Runnable clearCache;
     private final LongSupplier nanoClock;
     private final Warnings warnings = new Warnings();
@@ -37,7 +39,10 @@ public final class ReplicaLoadHandler {
 
     private volatile boolean sawPrimary;
 
-    /** 0 unless in replica mode. */
+    /**
+     * The time between searches for a primary, which also encodes the mode: 0 outside replica mode, and positive in replica mode. Searching
+     * ends once it exceeds the maximum.
+     */
     private volatile long searchIntervalNanos;
 
     private long lastSearchNanos;
@@ -56,13 +61,20 @@ public final class ReplicaLoadHandler {
         return !neverOlder && replicasAllowed == null;
     }
 
-    /** Which connections the next load rejects. It accepts replicas if they are allowed, or in replica mode while no search is due. */
+    /**
+     * Returns which pooled connections a load discards before it runs. {@code NO_REPLICA} searches for the primary, by discarding
+     * connections to all other servers. {@code NO_FORMER_PRIMARY} accepts replicas, and discards only connections to demoted primaries.
+     *
+     * <p>Replicas are accepted if the user allows them, and in replica mode between searches. If a search is due, this call assigns it to
+     * the caller and schedules the next one.
+     */
     PrimarySearch.Goal searchGoal() {
         return Boolean.TRUE.equals(replicasAllowed) || (searchIntervalNanos > 0 && !tryStartSearch())
                 ? PrimarySearch.Goal.NO_FORMER_PRIMARY
                 : PrimarySearch.Goal.NO_REPLICA;
     }
 
+    /** Returns whether a search is due. If so, records it as started and doubles the interval. */
     private synchronized boolean tryStartSearch() {
         long nowNanos = nanoClock.getAsLong();
         if (searchIntervalNanos > MAX_SEARCH_INTERVAL_NANOS || nowNanos - lastSearchNanos < searchIntervalNanos) {
@@ -80,6 +92,7 @@ public final class ReplicaLoadHandler {
         }
     }
 
+    /** Ends replica mode permanently, and returns whether it was active. */
     private synchronized boolean leaveReplicaMode() {
         boolean wasReplicaMode = searchIntervalNanos > 0;
         sawPrimary = true;
@@ -120,6 +133,7 @@ public final class ReplicaLoadHandler {
         return false;
     }
 
+    /** Enters replica mode unless a primary has been seen. Returns whether the mode is now active. */
     private synchronized boolean tryEnterReplicaMode() {
         if (!sawPrimary && searchIntervalNanos == 0) {
             searchIntervalNanos = INITIAL_SEARCH_INTERVAL_NANOS;

@@ -27,14 +27,19 @@ public final class Keyspace {
 
     private final String cacheName;
     private final String namespace;
+    /** The format and TTL of the generation tokens. */
     private final GenerationPolicy generationPolicy;
-    /** A hash of the namespace's variant, a label that keeps readers from using values stored under another label; empty if it has none. */
+    /**
+     * A hash of the namespace's variant; empty if it has none. A variant is a label: values stored under one variant are misses under any
+     * other.
+     */
     private final String variantFingerprint;
     /** Clearing one of these namespaces clears this one too. */
     private final List<Keyspace> parents;
-    /** Whether keys equal the column values in the database's change log, so that a log follower can delete them. */
+    /** Whether keys equal column values in the database's change log, so that the process that reads the log can delete them. */
     private final boolean keysInLog;
 
+    /** Overrides the cache's codec, unless null. */
     private final @Nullable ValueCodec<?> codec;
 
     /** Filled lazily. A race is harmless, since the elements are immutable. */
@@ -73,8 +78,8 @@ public final class Keyspace {
         }
         List<Keyspace> otherParents = new ArrayList<>();
         other.parents().forEach(parent -> otherParents.add(forNamespace(Namespace.of(parent), otherPolicy)));
-        // The change log cannot invalidate these keys. Add a synthetic parent whose token is never extended, so that
-        // their values expire with it.
+        // The change log cannot invalidate these keys, so their values must expire instead. The log's reader keeps
+        // extending the TTL of the cache's own tokens. So add a synthetic parent, whose token nobody extends.
         if (!other.keysInLog()) {
             otherParents.add(forNamespace(Namespace.of(other.name() + ":~unlogged"), otherPolicy));
         }
@@ -98,7 +103,7 @@ public final class Keyspace {
         return codec == null ? spec.codec() : (ValueCodec<V>) codec;
     }
 
-    /** A key's text, with the fingerprint that its value must carry in this namespace. */
+    /** Returns a key's Redis name and fingerprint. The fingerprint is a hash that is stored with the value, and must match on a read. */
     public KeyText textOf(Object key) {
         KeyText text = KeyText.of(key);
         return variantFingerprint.isEmpty()
@@ -186,12 +191,12 @@ public final class Keyspace {
                 .toList();
     }
 
-    /** The database lock that covers the whole namespace. */
+    /** The ID of the database lock that a writer holds to stop readers from caching any key of this namespace. */
     public int lockId() {
         return generationKey(0).lockId();
     }
 
-    /** Identifies the cache's near-cache lease (how long writers wait for near caches). All its namespaces share it. */
+    /** A hash of the cache's name. Under this ID the database records how long writers must wait for in-process caches (the lease). */
     public int leaseId() {
         return RedisKey.of(STATE_PREFIX + cacheName).lockId();
     }

@@ -29,10 +29,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The Redis commands for a cache's entries. An entry is a value, a claim (the placeholder of a reader that is loading the value), or a
- * namespace's generation token.
+ * generation token (a random ID that values must carry, and that is deleted to clear them all).
  *
  * <p>Each result includes the replication ID of the server that ran the command, so that callers can detect failovers. A command that
- * fails, or whose slot is migrating, yields {@link EntryReply#UNAVAILABLE}.
+ * fails, or whose slot is migrating, yields {@code EntryReply.UNAVAILABLE}.
  */
 public final class RedisEntries {
 
@@ -71,7 +71,8 @@ public final class RedisEntries {
     private final Set<String> loggedErrorCodes = ConcurrentHashMap.newKeySet();
     private final AtomicReference<@Nullable String> lastPersistentError = new AtomicReference<>();
     /**
-     * Adds the replication ID to replies: {@code believed} uses a recently reported one, and {@code proven} sends INFO after the command.
+     * Sends commands, and returns each result as a {@code Testimony}, whose {@code history()} is the server's replication ID.
+     * {@code believed()} uses an ID that the server reported recently; {@code proven()} sends INFO after the command.
      */
     private final Witness<String, String> witness;
 
@@ -137,9 +138,9 @@ public final class RedisEntries {
     /**
      * Reads a key. If replication IDs are ignored, this is a plain GET.
      *
-     * <p>Otherwise the reply must not come from a server that has just become a replica, which may hold older data while its previous
-     * replication ID is still assumed (for up to {@link #MAX_REPLICATION_ID_AGE}). So this sends GETEX without options, which changes
-     * nothing and costs as little as GET, but which a replica rejects. If GETEX gets an error, it falls back to GET followed by INFO.
+     * <p>Otherwise GET is unsafe. A server that has just become a replica may hold older data, but its replies are briefly still labeled
+     * with its previous replication ID. So this sends GETEX without options, which acts and costs like GET, but which a replica rejects. If
+     * GETEX gets an error, it falls back to GET followed by INFO.
      */
     public CompletionStage<EntryReply> get(String key) {
         if (ignoreReplicationId) {
@@ -169,7 +170,10 @@ public final class RedisEntries {
         return new Command<>(type, new ValueOutput<>(CODEC), keyArgs(key));
     }
 
-    /** Runs a read's first step without setting a claim. Returns the next state, or null if there is nothing to read. */
+    /**
+     * Fetches a value and its generation token without setting a claim, and passes both to the read's state machine. Returns the next
+     * state; null if the read bypasses Redis, or gets no entry.
+     */
     public @Nullable ReadState peek(ReadState state, RedisKey valueKey, RedisKey generationKey) {
         if (state.nextStep() != ReadState.Step.GET_OR_CLAIM) {
             return null;

@@ -72,10 +72,11 @@ public final class Invalidator {
         this.warnings = warnings;
         this.redisTimeoutNanos = redisTimeoutNanos;
         gate = transactions.gate();
+        // Keys hash to lock IDs. Keep single keys from taking the lock that covers this whole cache.
         transactions.lockBudget().reserve(keyspace.lockId());
     }
 
-    /** Returns when all readers of this cache know where its writers take their locks. */
+    /** Waits until all readers of this cache know which schema's lock table this process uses. Only MySQL and MariaDB need this. */
     public void publishLockLocation() throws InterruptedException {
         TimeUnit.NANOSECONDS.sleep(cacheGate.publishLockLocation());
     }
@@ -100,6 +101,8 @@ public final class Invalidator {
         Map<Integer, List<String>> keysBySlot =
                 redisKeys.stream().collect(groupingBy(RedisKey::slot, mapping(RedisKey::key, toList())));
         long deadlineNanos = nanoClock.getAsLong() + redisTimeoutNanos;
+        // Readers briefly cache generation tokens, the Redis values whose deletion clears a namespace. This is 0
+        // unless one is deleted.
         long generationWaitNanos = RecentGenerations.writerWaitNanos(redisKeys);
         long leaseNanos = 0;
         InvalidationState state = InvalidationState.start(keysBySlot.keySet());
@@ -116,11 +119,14 @@ public final class Invalidator {
                             sendDeletes(state, keysBySlot, gate, entries);
                     GateSnapshot snapshot = transaction == null ? gate.readFresh() : transactions.readGate(transaction);
                     leaseNanos = Math.max(leaseNanos, maxLeaseNanos(snapshot, leaseIds));
+                    // The last argument says whether unconfirmed deletions may be retried. If not, their slots are
+                    // closed.
                     state = state.afterDelete(
                             awaitDeletes(pendingDeletes, deadlineNanos),
                             snapshot,
                             nanoClock.getAsLong() - deadlineNanos < 0);
                     if (state.nextStep() == InvalidationState.Step.DELETE) {
+                        // A failover may be under way, so have the gate record the new replication ID sooner.
                         gate.pollFaster();
                         TimeUnit.NANOSECONDS.sleep(RETRY_DELAY_NANOS);
                     }
@@ -130,7 +136,8 @@ public final class Invalidator {
                     gate.pollFaster();
                 }
                 case WAIT -> {
-                    // When this process first saw the slots' current gate entries (their epochs).
+                    // When this process first saw the gate's current state for these slots. Other processes may trust
+                    // the previous state for VALIDITY_NANOS after that.
                     Long epochsKnownSinceNanos = state.epochsKnownSinceNanos();
                     for (int leaseId : leaseIds) {
                         // Read again, since a process may have added a near cache meanwhile.

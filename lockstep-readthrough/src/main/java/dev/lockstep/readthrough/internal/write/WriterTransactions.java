@@ -26,9 +26,14 @@ public final class WriterTransactions {
     private final DatabaseGate gate;
     private final Dialect dialect;
     private final LongSupplier nanoClock;
+    /** Chooses the locks to take: one per key, or the single lock of the whole cache if there are many keys. */
     private final LockBudget lockBudget;
+
     private final String gateQuery;
-    /** In PostgreSQL: whether the current role may run {@link #readGateInTransaction}. A refusal would end the writer's transaction. */
+    /**
+     * A PostgreSQL expression for whether the current role may read the gate. Checked first, since a permission error would abort the
+     * writer's transaction.
+     */
     private final String canReadGateExpression;
 
     public WriterTransactions(DatabaseGate gate, LongSupplier nanoClock) {
@@ -70,8 +75,8 @@ public final class WriterTransactions {
     }
 
     /**
-     * Reads the gate on the cache's dedicated connection, or on the writer's if that fails. The writer's is only the fallback, since each
-     * transaction may run under a role without privileges on the table.
+     * Reads the gate on the cache's dedicated connection. If that fails, reads it in the writer's transaction. That is only the fallback,
+     * since the transaction's role may lack privileges on the table.
      */
     GateSnapshot readGate(Connection transaction) throws SQLException {
         try {

@@ -35,11 +35,13 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Turns each unit (command or transaction) of a replication stream into an {@link ApplyPlan} for one target. It drops keys that are not
- * selected, adapts commands to the target's version, and groups them by slot. Confined to one thread.
+ * Turns each unit (command or transaction) of a replication stream into an {@code ApplyPlan}: the steps that reproduce the unit at a
+ * target, which may differ from the source in version and sharding. The planner drops the keys that the user has not selected, adapts
+ * commands to the target's version, and groups them by slot. For a cluster, {@code MSET a 1 b 2} thus becomes one MSET per slot. Each
+ * planned command has an expected reply; any other reply shows that the target's data differs. Confined to one thread.
  *
- * <p>Metadata keys are the keys in which a copy stores its state in its target. They appear in the stream if the source is itself the
- * target of another copy, and are not copied.
+ * <p>A <em>copy</em> is one sync job. It stores its state in <em>metadata keys</em> in database 0 of its target. If the source is itself
+ * the target of another (<em>upstream</em>) copy, that copy's metadata keys appear in the stream. They are not copied.
  */
 public final class ApplyPlanner {
 
@@ -125,6 +127,8 @@ public final class ApplyPlanner {
         if (unit.endOffset() > lastArrival.endOffset()) {
             lastArrival = arrivals.partAt(unit.endOffset());
         }
+        // The arrival time approximates when the source ran the unit. It is the base for making relative expiry times
+        // absolute.
         long sentAtMillis = lastArrival.arrivalMillis().isPresent()
                 ? lastArrival.arrivalMillis().getAsLong()
                 : wallClockMillis.getAsLong();
@@ -153,6 +157,7 @@ public final class ApplyPlanner {
 
         // State of the command being visited.
         private int database;
+        /** Whether the filter has reduced an SMOVE to an SADD, which may correctly reply that it added nothing. */
         private boolean mayExistAlready;
 
         PlanBuilder(ReplicationUnit unit, UnknownCommandHandler unknownCommands) {
@@ -164,6 +169,8 @@ public final class ApplyPlanner {
             for (int i = 0; i < unit.commandCount(); i++) {
                 database = unit.database(i);
                 if (renamesFromMetadataKey(unit.command(i)) || computesFromMetadataKeys(unit.command(i))) {
+                    // The target lacks this command's input. Treating the command as unknown lets the handler copy its
+                    // keys again from the source.
                     visit(new CommandEffect.Unknown(
                             unit.command(i),
                             unit.command(i).name() + " takes its value from a key that is not copied"));
@@ -199,8 +206,8 @@ public final class ApplyPlanner {
         }
 
         /**
-         * Whether an upstream copy computes a cross-slot result from inputs that it staged under metadata keys. Not checked with a key
-         * mapping, which gives such names to all excluded keys.
+         * Whether an upstream copy runs a command such as ZUNIONSTORE on temporary copies of its inputs, which are metadata keys. Always
+         * false if keys are mapped, because a mapping replaces every excluded key with a placeholder that also looks like a metadata key.
          */
         private boolean computesFromMetadataKeys(RespCommand args) {
             if (database != 0 || !unit.isTransaction() || !selection.mapping().isIdentity()) {
@@ -242,6 +249,8 @@ public final class ApplyPlanner {
 
         @Override
         public void visit(CommandEffect.SwapDatabases swap) {
+            // A copy has a name if it shares the target with other copies, whose keys a SWAPDB would move too. The
+            // exception leads to a new full copy.
             if (selection.metadataKeys().isNamed() && swap.first() != swap.second()) {
                 throw new DivergenceException("the source swapped two databases, and other copies share the target");
             }
@@ -263,6 +272,7 @@ public final class ApplyPlanner {
 
         @Override
         public void visit(CommandEffect.Framing framing) {
+            // Framing is SELECT, MULTI or EXEC, which the stream parser has already consumed.
             throw new IllegalStateException("Sync cannot apply " + framing);
         }
 

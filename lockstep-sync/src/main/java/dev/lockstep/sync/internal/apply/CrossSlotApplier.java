@@ -101,9 +101,12 @@ public final class CrossSlotApplier {
 
             @Override
             public void visit(CommandEffect.Functions functions) throws RetryLaterException, InterruptedException {
+                // If several sync jobs share the target, no job may replace or remove the libraries of another.
                 if (!SharedLibraries.shouldForward(primaries, functions.args())) {
                     return;
                 }
+                // Turns off the removal of libraries that no snapshot contains, since this command may add such a
+                // library.
                 libraries.onStreamChange();
                 for (TargetNode primary : primaries.all()) {
                     applyFunctionCommand(functions, primary);
@@ -113,8 +116,8 @@ public final class CrossSlotApplier {
     }
 
     /**
-     * Deletes the keys of these slots, except in slots with a later write, which have been flushed already. Flushing any other slot again
-     * is safe.
+     * Deletes the keys of these slots. Skips each slot whose checkpoint has reached this flush, since that slot was flushed already and may
+     * hold later writes. Flushing any other slot a second time is safe.
      *
      * @param database -1 for all databases
      */
@@ -226,6 +229,7 @@ public final class CrossSlotApplier {
         try {
             primary.connection().call(functions.args());
         } catch (OperatorNeededException e) {
+            // A FUNCTION DELETE may fail because the same command from another source shard came first.
             if (!functions.mayFail()) {
                 throw e;
             }

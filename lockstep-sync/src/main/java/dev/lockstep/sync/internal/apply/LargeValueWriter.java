@@ -34,8 +34,9 @@ import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes values that are longer than the target's {@code proto-max-bulk-len} or {@code client-query-buffer-limit}. It expects
- * database 0 to be selected, and leaves it so. Confined to one thread.
+ * Writes values that are too large for one RESTORE, because they exceed the target's {@code proto-max-bulk-len} or
+ * {@code client-query-buffer-limit}. Such a value is built with several ordinary commands instead. The connections must have database 0
+ * selected, and have it selected again afterwards. Confined to one thread.
  */
 public final class LargeValueWriter {
     /* The value is built piece by piece under a temporary key in the same slot and then renamed, so no reader sees a partial value. One
@@ -84,7 +85,10 @@ public final class LargeValueWriter {
         return length <= MIN_LIMIT_BYTES || length <= maxPayloadBytes(primary);
     }
 
-    /** Whether this RESTORE has a payload that the node does not take. False for a shorter command, such as a deletion. */
+    /**
+     * Whether this RESTORE has a payload that exceeds the node's limit. False for a command with too few arguments to have a payload, such
+     * as UNLINK.
+     */
     boolean isTooLarge(TargetNode primary, RespCommand restore) throws RetryLaterException, InterruptedException {
         return restore.argCount() > RESTORE_PAYLOAD_INDEX
                 && !fitsInOnePayload(
@@ -164,7 +168,7 @@ public final class LargeValueWriter {
         unregister(tempKey);
     }
 
-    /** As {@link #put(int, byte[], ConvertedValue, long)}, but sends nothing. */
+    /** Passes the commands that {@code put} needs to a sink that checks them, and writes nothing. */
     void dryRun(int database, byte[] key, ConvertedValue value, DryRunSink sink)
             throws IOException, RetryLaterException, InterruptedException {
         TempKey tempKey = new TempKey(database, KeySlot.of(key), selection.sourceSlot(key));
@@ -188,6 +192,7 @@ public final class LargeValueWriter {
         }
     }
 
+    /** Pipelines the commands that build the value under its temporary name, waits for all replies, and throws the first error. */
     private void build(TargetNode primary, byte[] tempName, ConvertedValue value, long limitBytes)
             throws IOException, RetryLaterException, InterruptedException {
         record FailedCommand(RespCommand command, Reply reply) {}

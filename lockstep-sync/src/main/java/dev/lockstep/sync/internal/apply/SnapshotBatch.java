@@ -88,7 +88,7 @@ final class SnapshotBatch implements Consumer<Reply> {
         return buffer();
     }
 
-    /** As {@link #beginCommand}, for one that is shorter than {@link RespBuffer#DIRECT_WRITE_BYTES}. */
+    /** As {@link #beginCommand}, for a command that is shorter than {@link RespBuffer#DIRECT_WRITE_BYTES}. */
     RespBuffer beginSmallCommand(long position) {
         finishMset();
         recordPosition(position);

@@ -35,7 +35,10 @@ import java.util.function.Function;
 import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** Copies one RDB snapshot to the target, sending each key to the node that owns its slot. Confined to one thread. */
+/**
+ * Copies one RDB snapshot to the target, sending each key to the node that owns its slot. The snapshot comes from a live source, or from a
+ * file that the user imports (a <em>load</em>). Confined to one thread.
+ */
 public final class SnapshotCopier {
     /* Every command replaces its key, and no key occurs twice, so neither order nor repetition matters. The copy can therefore resume from
      * any byte position before which all commands were acknowledged. That is safe until the first command of the replication stream has
@@ -70,16 +73,23 @@ public final class SnapshotCopier {
 
     private final SlotRouting routing;
     private final RdbFormat targetFormat;
+    /** For each RDB type, the type and version under which the target's RESTORE accepts it. */
     private final Map<RdbType, RestoreEncoding> encodingsByType = new EnumMap<>(RdbType.class);
+
     private final Function<RdbType, RestoreEncoding> encodingOf;
+    /** The cursor over the snapshot. Its current item is a key with its undecoded value, or a function library. */
     private final RdbSplitter splitter;
+
     private final Map<TargetNode, SnapshotWriter> writers = new LinkedHashMap<>();
     private final int databaseCount;
     private final KeySelection selection;
     private final Set<Loss> allowedLosses;
     private final Consumer<String> lossWarnings;
+    /** Builds values that are too large for one RESTORE under a temporary key, with several commands. */
     private final LargeValueWriter largeValues;
+    /** Tests whether the target can load a module's data type, using one value of each type; null except in a dry run. */
     private @Nullable ModuleTypeProbe moduleProbe;
+
     private @Nullable SnapshotWriter lastWriter;
 
     private long keysRead;
@@ -87,6 +97,7 @@ public final class SnapshotCopier {
     /** Postpones the expiry times of hash fields until a load has finished; null to write the original times. */
     private @Nullable ProvisionalTimes provisionalFieldTimes;
 
+    /** Receives the writes in place of the target, so that they can be checked; null except in a dry run. */
     private @Nullable DryRunSink dryRunSink;
     /** Checks the target's free memory before each write; null if that is not checked. */
     private @Nullable WriteAdmission admission;
@@ -96,10 +107,10 @@ public final class SnapshotCopier {
 
     /**
      * @param targetFormat the target's own RDB format
-     * @param databaseCount how many the target has
-     * @param selection keys outside it are skipped, as if the snapshot lacked them
-     * @param allowedLosses the parts that values may lose
-     * @param lossWarnings receives a warning for each part that a value lost
+     * @param databaseCount the number of databases in the target
+     * @param selection the keys to copy, and their names in the target. Other keys are skipped
+     * @param allowedLosses the parts of values, such as hash field expiry times, that may be dropped if the target does not support them
+     * @param lossWarnings receives a warning for each part that is dropped
      */
     public SnapshotCopier(
             SnapshotBytes snapshot,
@@ -148,7 +159,7 @@ public final class SnapshotCopier {
         moduleProbe = new ModuleTypeProbe(routing, selection);
     }
 
-    /** Whether any hash field was written with a provisional expiry time. */
+    /** Whether any hash field was written with a provisional (postponed) expiry time, which must be corrected after the load. */
     public boolean wroteProvisionalFieldTimes() {
         return wroteProvisionalFieldTimes;
     }
@@ -180,8 +191,8 @@ public final class SnapshotCopier {
                 boolean accepted = !isKey || isSelected();
                 if (isKey && accepted) {
                     RdbString key = splitter.key();
-                    // Skip the metadata keys that another copy has stored in the source, except for temporary keys
-                    // that this load needs.
+                    // If the source was itself the target of a sync job, it has that job's metadata keys. Skip them,
+                    // except for the job's temporary keys if this load needs those.
                     accepted = callbacks.acceptKey(splitter.db(), ByteBuffer.wrap(key.data(), key.from(), key.length()))
                             && (!SnapshotInspector.isMetadataKey(splitter.db(), key)
                                     || selection.mapping().staging().loadsTempKey(SnapshotInspector.copyBytes(key)));
@@ -246,6 +257,8 @@ public final class SnapshotCopier {
             SnapshotInspector.probeModuleType(
                     splitter, SnapshotInspector.convert(splitter, targetFormat, allowedLosses), moduleProbe);
         }
+        // Not null if the value's type has field expiry times and these must be postponed, which requires re-encoding
+        // the value.
         ProvisionalTimes provisional = FieldGrace.appliesTo(value.type()) ? provisionalFieldTimes : null;
         DryRunSink sink = dryRunSink;
         // The memory check, if there is one, may require that the value is written in pieces.
@@ -298,7 +311,8 @@ public final class SnapshotCopier {
         } else if (fitsInOnePayload) {
             writer.writeConvertedKey(database, value.startPosition(), key, converted, expireAtMillis);
         } else {
-            // The temporary key is registered in database 0 of the node that owns slot 0.
+            // The large value writer uses two connections directly: that of the key's node, and that of the owner of
+            // slot 0, where it registers its temporary key. Flushing completes their batches and selects database 0.
             writer(routing.nodeOf(0)).flushAndAwait(value.startPosition());
             writer.flushAndAwait(value.startPosition());
             largeValueLock.lockInterruptibly();

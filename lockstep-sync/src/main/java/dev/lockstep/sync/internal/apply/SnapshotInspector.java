@@ -28,8 +28,9 @@ import java.util.function.Consumer;
 import java.util.function.ObjLongConsumer;
 
 /**
- * Read-only passes over an RDB snapshot: lists its keys, checks that a target can store its values, and finds the key behind an error. Each
- * pass starts at the beginning.
+ * Read-only passes over an RDB snapshot: lists its keys, checks that a target can store its values, and finds the key that caused an error.
+ * Each pass reads from the beginning with a new {@code RdbSplitter}, a cursor over the keys and function libraries. The static methods
+ * process a cursor's current value, and add the key's name to any error.
  */
 public final class SnapshotInspector {
 
@@ -39,7 +40,10 @@ public final class SnapshotInspector {
         this.snapshot = snapshot;
     }
 
-    /** Whether this key stores the state of another copy, whose target is this snapshot's server. */
+    /**
+     * Whether this is a key in which a sync job (a copy) stores its own state. A snapshot has such keys if its server was that job's
+     * target.
+     */
     static boolean isMetadataKey(int database, RdbString key) {
         return database == 0 && MetadataKeys.isMetadataKey(asBuffer(key));
     }
@@ -83,10 +87,13 @@ public final class SnapshotInspector {
     }
 
     /**
-     * Fails at the first value that the target cannot hold. Waits for the whole snapshot, unless its RDB format can have no such value.
+     * Fails at the first value that the target cannot store. Returns early if the two RDB formats rule out such a value; otherwise reads
+     * the whole snapshot, waiting for it to arrive.
      *
+     * @param moduleProbe tests at the target whether it can load a module's data type, once per type
+     * @param allowedLosses the parts of values, such as hash field expiry times, that may be dropped
      * @param isSelected whether a key of a database is to be copied
-     * @throws OperatorNeededException names the key
+     * @throws OperatorNeededException with the name of the key
      */
     public void requireTargetSupportsAllValues(
             RdbFormat target,
@@ -110,6 +117,7 @@ public final class SnapshotInspector {
                 throw DumpPayload.librariesRefused(encoding);
             }
             if (!isMetadataKey(cursor.db(), cursor.key()) && isSelected.test(cursor.db(), copyBytes(cursor.key()))) {
+                // The conversion is itself a check: it throws if the target cannot store the value.
                 probeModuleType(cursor, convert(cursor, target, allowedLosses), moduleProbe);
             }
         }
@@ -141,6 +149,8 @@ public final class SnapshotInspector {
             if (module != null) {
                 warnings.accept("The files have values of the type '" + module + "', so a target needs that module");
             } else if (FieldGrace.appliesTo(cursor.value().type())) {
+                // A load postpones the expiry times of hash fields until it has finished. Called only to throw if that
+                // fails for this value.
                 withFieldGrace(cursor, convert(cursor, cursor.facts().format(), Set.of()), fieldTimes);
             }
         }

@@ -63,15 +63,17 @@ public final class SnapshotWriter {
     }
 
     /**
-     * Sets a key, whatever it was before, to a value that {@link RawValue#isRestorableAsIs}.
+     * Writes a key, replacing any existing value. The target must accept the value's RDB bytes without conversion.
      *
-     * @param slot of the key; 0 if the target has none
-     * @param expireAtMillis milliseconds since 1970; negative if it does not expire
+     * @param slot the key's slot; 0 if the target is not a cluster
+     * @param expireAtMillis milliseconds since 1970; negative if the key does not expire
      */
     void writeKey(int database, int slot, RdbString key, RawValue value, RestoreEncoding encoding, long expireAtMillis)
             throws IOException, InterruptedException, RetryLaterException {
         primary.throttleKeys(1);
         select(value.startPosition(), database);
+        // Three cases: a short string without expiry joins an MSET, a small RESTORE is staged in a heap buffer, and a
+        // larger RESTORE is written directly to the network buffer.
         RdbString plain = expireAtMillis < 0 ? value.decodeString(MAX_MSET_VALUE_BYTES) : null;
         if (plain != null) {
             currentBatch(value.startPosition()).addString(value.startPosition(), slot, key, plain);
@@ -116,7 +118,7 @@ public final class SnapshotWriter {
         }
     }
 
-    /** Sends a command, now or with later ones. */
+    /** Adds a command to the open batch, and sends the batch if it is full. */
     public void writeCommand(long position, int database, RespCommand command)
             throws RetryLaterException, InterruptedException {
         primary.throttleKeys(1);
@@ -133,7 +135,7 @@ public final class SnapshotWriter {
         flushIfFull();
     }
 
-    /** As {@link #writeCommand}, but never sends at once. */
+    /** Adds a command to the open batch, without applying the rate limit or sending the batch. */
     public void bufferCommand(long position, int database, RespCommand command) {
         select(position, database);
         command.writeTo(currentBatch(position).beginCommand(position));
@@ -252,7 +254,7 @@ public final class SnapshotWriter {
         }
     }
 
-    /** Sends all, selects database 0 again, and waits until everything has been answered. */
+    /** Selects database 0 again, sends the open batch, and waits for all replies. */
     public void flushAndAwait(long position) throws RetryLaterException, InterruptedException {
         select(position, 0);
         flush();

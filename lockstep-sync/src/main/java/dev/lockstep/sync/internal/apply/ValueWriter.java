@@ -46,6 +46,7 @@ public final class ValueWriter {
 
     private final TargetNodes target;
     private final CopyContext context;
+    /** Builds values that are too large for one RESTORE under a temporary key, with several commands. */
     private final LargeValueWriter largeValues;
 
     public ValueWriter(TargetNodes target, CopyContext context) {
@@ -59,7 +60,7 @@ public final class ValueWriter {
         largeValues.removeLeftovers(slots);
     }
 
-    /** Returns when the target has answered all, so that no later value of a key can overtake these. */
+    /** Writes or deletes the keys, and waits for all replies, so that a later write of the same key cannot overtake these writes. */
     public void put(List<Value> values) throws RetryLaterException, InterruptedException {
         Map<Integer, List<Write>> byDatabase = new TreeMap<>();
         long bytes = 0;
@@ -98,6 +99,7 @@ public final class ValueWriter {
     private void sendToSelectedDatabase(List<Write> writes) throws RetryLaterException, InterruptedException {
         Map<TargetNode, List<Write>> batches = writes.stream().collect(Collectors.groupingBy(Write::primary));
         Map<TargetNode, CompletableFuture<List<Reply>>> pendingReplies = new HashMap<>();
+        // Each large write is registered until its reply arrives, so that a timeout can be attributed to its key.
         Map<TargetNode, List<Runnable>> largeWriteCompletions = new HashMap<>();
         for (Write write : writes) {
             if (write.command().totalBytes() >= LargeKeyFailures.LARGE_BYTES) {

@@ -28,7 +28,12 @@ public final class BackupArchive implements AutoCloseable {
     private final Path folder;
     private final FolderLock lock;
     private final Consumer<String> warnings;
+    /**
+     * The first file ID of this process. A file ID is the unique part of a file name: an increasing number, normally the epoch second, and
+     * a random tag that all files of one process share.
+     */
     private final FileId sessionId;
+
     private FileId lastId;
     private BackupHeader header;
     private int spoolCount;
@@ -59,7 +64,8 @@ public final class BackupArchive implements AutoCloseable {
         BackupFolder existing = BackupFolder.isBackup(folder) ? BackupFolder.open(folder) : null;
         this.sessionId = FileId.withRandomTag(Math.max(
                 now.getEpochSecond(),
-                // + 2 leaves one number unused, for RunIndex.uploadPath
+                // + 2 leaves one number unused, because index files are uploaded under the number before the
+                // session's.
                 existing == null ? 0 : existing.metadata().maxFileNumber + 2));
         this.lastId = sessionId;
         // The retention is the requested one, else the folder's, else the default. The final null means that the
@@ -132,7 +138,10 @@ public final class BackupArchive implements AutoCloseable {
         }
     }
 
-    /** Format 1 does not store the retention, so it is inferred from the oldest moment. */
+    /**
+     * Returns the folder's retention. The older backup format 1 does not store it, so it is then inferred from the time span of the
+     * moments.
+     */
     private Duration retentionOf(BackupFolder existing) {
         Duration stored = existing.header().retention();
         if (stored != null) {
@@ -157,6 +166,7 @@ public final class BackupArchive implements AutoCloseable {
     private void renameOpenMomentFile(BackupFolder existing) throws IOException {
         List<MomentFile> momentFiles = existing.metadata().periodicMomentFiles;
         MomentFile openFile = momentFiles.isEmpty() ? null : momentFiles.get(momentFiles.size() - 1);
+        // The header lists only closed moment files, so an unlisted last file counts as open.
         if (openFile != null
                 && !openFile.id().isFormat1()
                 && !header.requiredFiles()
@@ -216,7 +226,7 @@ public final class BackupArchive implements AutoCloseable {
         return Objects.requireNonNull(header.retention());
     }
 
-    /** Replaces the header's list of required files. */
+    /** Replaces the header's list of files that must exist, from which a reader detects lost files. */
     synchronized void updateHeader(Map<String, BackupHeader.RequiredFile> files) throws IOException {
         if (!files.equals(header.requiredFiles()) || !header.equals(BackupHeader.read(folder))) {
             BackupHeader next =

@@ -57,6 +57,7 @@ public final class BackupFolder {
             String name, RecordedMoment moment, @Nullable RecordedIncident incident, boolean isPinned) {}
 
     private final Path folder;
+    /** The parsed header, moment files and runs, and the damage found while reading them. */
     private final BackupMetadataReader metadata;
     /** The restorable moments, grouped into segments: consecutive moments of one file that need the same runs. */
     private final Timeline timeline;
@@ -150,7 +151,7 @@ public final class BackupFolder {
         return Optional.ofNullable(metadata.header.retention());
     }
 
-    /** The time of the oldest restorable moment, ignoring pinned ones. */
+    /** The time of the oldest restorable moment, ignoring the named moments before key losses, which may be kept far longer. */
     public Optional<Instant> oldestTime() {
         return timeline.selectableByTime()
                 .map(segment -> segment.first().time())
@@ -183,7 +184,10 @@ public final class BackupFolder {
                 .toList();
     }
 
-    /** Finds the last restorable periodic moment that meets a condition. In each file, the matching moments must come first. */
+    /**
+     * Finds the last restorable periodic moment that meets a condition, which also receives the runs that the moment needs. Within a file,
+     * once the condition is false it must be false for all later moments.
+     */
     public Optional<RecordedMoment> findLastMoment(BiPredicate<RecordedMoment, List<BackupRun>> condition)
             throws IOException {
         List<Timeline.Segment> segments = timeline.periodicSegments();
@@ -347,7 +351,8 @@ public final class BackupFolder {
     }
 
     /**
-     * Fully reads the moment files and the open AOF files. Returns each run's files up to the first one with a wrong size.
+     * Verifies the moment files and the AOF files that are still open for writing, by reading them completely. Returns the data files of
+     * each run, up to its first damage; no files if its snapshot is unusable.
      *
      * @param onDamage receives each damaged file that {@link #damage()} does not report
      */
@@ -378,7 +383,7 @@ public final class BackupFolder {
         return runFiles;
     }
 
-    /** Forces the files of the restorable moments to disk. A reader may see a moment before its writer has done so. */
+    /** Fsyncs the files of the restorable moments. This view may include data that the writer has not fsynced yet. */
     public void force() throws IOException {
         for (Timeline.Segment last : timeline.lastPeriodic().stream().toList()) {
             PrivateFiles.force(last.file().path());
@@ -404,6 +409,9 @@ public final class BackupFolder {
         return timeline;
     }
 
+    /**
+     * Computes which moments are restorable under a different rule for whether a run contains a position, such as one that ignores damage.
+     */
     Timeline timeline(BiPredicate<BackupRun, Position> runContains, List<MomentFile> periodicFiles) throws IOException {
         return new Timeline(metadata.runs, runContains, periodicFiles, metadata.namedMomentFiles);
     }

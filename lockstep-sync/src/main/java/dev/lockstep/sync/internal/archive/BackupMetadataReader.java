@@ -33,18 +33,23 @@ final class BackupMetadataReader {
 
     final BackupHeader header;
     final List<BackupRun> runs = new ArrayList<>();
+    /** The run folders that have no readable index. */
     final List<UnindexedRun> unindexedRuns = new ArrayList<>();
+    /** The files of the moments that are recorded every second. */
     final List<MomentFile> periodicMomentFiles = new ArrayList<>();
+    /** The files of the moments that were requested by the user, or saved before a key loss. */
     final List<MomentFile> namedMomentFiles = new ArrayList<>();
     /** The files that are missing or cannot be read to their end. A run with a readable index reports its own damage. */
     final List<DamagedPath> damage = new ArrayList<>();
     /** The files that the header requires and that are missing or too short. */
     final Map<String, BackupHeader.RequiredFile> missingRequiredFiles = new HashMap<>();
 
+    /** The data files that the caller has already found to be damaged. */
     final Set<Path> damagedFiles;
     /** Whether files are incomplete only because this folder is a copy of a running backup. */
     boolean wasCopiedWhileRunning;
 
+    /** The highest sequence number in the names of periodic moment files, runs and indexes. New files must get higher numbers. */
     long maxFileNumber;
 
     private final Path folder;
@@ -129,8 +134,8 @@ final class BackupMetadataReader {
     }
 
     /**
-     * Reads a run's index files, newest first. Each process that wrote to the run may have left one. An index is skipped if a newer index
-     * continues it.
+     * Reads a run's index files, which list its data files, newest first. Each backup process that wrote to the run may have left an index.
+     * An index is skipped if a newer index lists all of its closed files.
      */
     private void readRun(int shard, FileId id, Path run) throws IOException {
         List<Path> indexPaths = RunIndex.listIndexFiles(run);
@@ -181,6 +186,7 @@ final class BackupMetadataReader {
             if (isIndex ? hasSameOrNewerIndex(path) : size != null && size >= required.sizeBytes()) {
                 continue;
             }
+            // Judged by modification time: the copy was made before the backup created or completed this file.
             if (PrivateFiles.wasCopiedWhileRunning(path, required.first(), required.last())) {
                 wasCopiedWhileRunning = true;
             } else {

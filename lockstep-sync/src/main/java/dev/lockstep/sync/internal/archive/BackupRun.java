@@ -18,8 +18,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A run of a backup, as read from disk: one shard's snapshot, followed by its gapless replication stream in <em>increments</em>
- * (incremental AOF files). Only the last increment may be open. Increments contain {@link EndMarker} lines with the replication offset and
- * a checksum. Immutable.
+ * (incremental AOF files). This class determines up to which replication offset the run can be restored, and from which files. Immutable.
+ *
+ * <p>The run's <em>index</em> file lists its data files. A file is <em>closed</em> once the backup has finished it and recorded its size
+ * and checksum in the index. Only the last increment may still be <em>open</em>. After each fsync the backup appends a <em>marker</em> line
+ * ({@code EndMarker}) with the replication offset, the file length and a checksum, so that an open or damaged increment is usable up to a
+ * marker. The older backup format 1 has no marker lines.
+ *
+ * <p>A run has two ends. If increments cover the offsets 100 to 200 and 200 to 300, and the second file is lost, then {@code end} is at 300
+ * and {@code intactEnd} is at 200.
  */
 public final class BackupRun {
     static final String SHARD_PREFIX = "shard-";
@@ -37,7 +44,7 @@ public final class BackupRun {
 
     private final List<RunFile> completeFiles = new ArrayList<>();
 
-    /** The expected end of the stored stream. */
+    /** How far the backup has written the stream, regardless of later damage. */
     private final EndMarker end;
     /** The end of the part that is not known to be damaged; null if the snapshot is unusable. */
     private final @Nullable EndMarker intactEnd;
@@ -45,7 +52,8 @@ public final class BackupRun {
     private final @Nullable String damage;
 
     /**
-     * @param isNewest whether no later process has continued the run
+     * @param isNewest whether {@code index} is the newest index in the run's folder. Each restarted backup that appends to a run writes a
+     *     new index
      * @param damagedFiles files that were read, and found to be damaged
      */
     BackupRun(int shard, FileId id, RunIndex index, boolean isNewest, Set<Path> damagedFiles) throws IOException {
@@ -97,6 +105,10 @@ public final class BackupRun {
                 : files.get(file.number() - 1).closedEnd();
     }
 
+    /**
+     * Whether this increment is short or missing only because someone copied the backup folder before the increment was finished. Judged by
+     * modification times.
+     */
     private boolean wasCopiedWhileRunning(RunFile file) throws IOException {
         return file.hasMarkers()
                 && Files.notExists(DataFile.compressedPath(file.uncompressedPath()))
@@ -117,6 +129,7 @@ public final class BackupRun {
     private EndMarker findOpenIncrementEnd() throws IOException {
         RunFile openFile = lastFile();
         long size = PrivateFiles.size(openFile.uncompressedPath());
+        // Only an index of format 1 records how far the open increment was written; otherwise this is null.
         EndMarker indexed = index.openIncrementEnd();
         EndMarker marker = null;
         if (size < 0
@@ -171,7 +184,7 @@ public final class BackupRun {
         return intactEnd == null ? -1 : intactEnd.offset();
     }
 
-    /** When the backup last wrote to it. */
+    /** When the backup last wrote to this run. */
     Instant writtenAt() {
         EndMarker indexed = index.openIncrementEnd();
         return indexed == null ? end.time() : indexed.time();
@@ -193,12 +206,15 @@ public final class BackupRun {
         return damage;
     }
 
-    /** Whether the index lists writes that are missing because the folder was copied while the backup ran. */
+    /**
+     * Whether the constructor cut the run short at an unfinished increment, because this folder is a copy that was made while the backup
+     * ran.
+     */
     boolean wasCopiedWhileRunning() {
         return !files.equals(index.files());
     }
 
-    /** Whether a writer can append to this run: it is complete, and ends with one of these replication IDs. */
+    /** Whether a writer can append to this run: no data is missing, and the run ends under one of these replication IDs. */
     public boolean canResume(Set<String> replicationIds) {
         // To resume, the writer must know which database the stream has selected; -1 means unknown.
         boolean knowsDatabase = end.database() >= 0 && (index.openIncrementEnd() != null || !index.isFormat1());
@@ -209,7 +225,10 @@ public final class BackupRun {
                 && replicationIds.contains(index.lastReplicationId());
     }
 
+    /** Whether the run would contain the position if no file were damaged. */
     boolean containsIgnoringDamage(Position position) {
+        // The lineage is the run's sequence of replication IDs. A position is on it if the run had the position's ID
+        // at that offset.
         return position.offset() <= end.offset() && index.isOnLineage(position);
     }
 
@@ -234,6 +253,7 @@ public final class BackupRun {
                 .toList();
     }
 
+    /** The number of bytes to read from a file: its recorded size if it is closed, and otherwise the length up to its last marker. */
     private long validBytes(RunFile file) {
         return (file.isClosed() ? file.closedEnd() : end).bytes();
     }

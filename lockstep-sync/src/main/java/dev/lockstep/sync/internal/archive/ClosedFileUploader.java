@@ -45,6 +45,7 @@ public final class ClosedFileUploader {
     /** The entries of the files seen in the current pass. All others are pruned from the log. */
     private final Set<String> currentEntries = new HashSet<>();
 
+    /** The upload progress that is stored in the folder: the latest time that the uploaded files can restore, and any current failure. */
     private UploadStatus status;
 
     /**
@@ -150,8 +151,8 @@ public final class ClosedFileUploader {
     }
 
     /**
-     * Uploads a run's index and AOF manifest. If the index is uploaded under a different name, a temporary copy with that name is written
-     * first.
+     * Uploads a run's index (its list of data files) and AOF manifest. The live index may meanwhile list files that are not uploaded yet,
+     * so a temporary copy of this version is normally uploaded instead, under a different name.
      */
     private void uploadIndex(RunIndex index) throws IOException, InterruptedException {
         Path copy = index.uploadPath();

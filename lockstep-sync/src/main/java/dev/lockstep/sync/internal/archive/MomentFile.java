@@ -53,10 +53,10 @@ record MomentFile(
     record Content(List<RecordedMoment> moments, @Nullable String damage) {}
 
     /**
-     * Reads the beginning and the end of a file.
+     * Reads only the first and the last moment of a file, unless its last line is damaged or is not a moment.
      *
-     * @return null if it is of format 1, and has no moment
-     * @throws IllegalArgumentException if it is damaged before its first moment ends
+     * @return null if the file has no moment and is of the older backup format 1
+     * @throws IllegalArgumentException if the file is damaged before the end of its first moment
      */
     static @Nullable MomentFile read(Path path, FileId id, String name) throws IOException {
         long sizeBytes = Files.size(path);
@@ -139,7 +139,7 @@ record MomentFile(
         }
     }
 
-    /** One character for each byte. */
+    /** Reads a byte range as ISO-8859-1, so that string indexes equal byte counts. */
     private static String readLatin1(Path path, long from, long to) throws IOException {
         try (InputStream in = Files.newInputStream(path)) {
             return in.skip(from) < from
@@ -208,6 +208,7 @@ record MomentFile(
             List<RecordedMoment.ShardState> parts = new ArrayList<>();
             for (RecordedMoment.ShardState template : shards) {
                 String[] offsetAndKeys = fields[parts.size() + 1].split(":", 2);
+                // history() is the replication ID.
                 parts.add(new RecordedMoment.ShardState(
                         new Position(template.position().history(), ChecksummedText.parseNumber(offsetAndKeys[0])),
                         template.slots(),

@@ -16,13 +16,15 @@ import org.jspecify.annotations.Nullable;
  * after a gap, at a change of replication IDs, and at a size limit. Thread-safe.
  */
 public final class MomentLog {
-    /** The prefix of the names of the exact moments that {@code --moment-every} takes. */
+    /** The name prefix of the moments that {@code --moment-every} records, which are consistent across all shards. */
     public static final String AUTO_NAME_PREFIX = "auto";
 
     private static final long MAX_FILE_BYTES = 4 << 20;
 
     private final BackupArchive archive;
+    /** Why moments are missing before the next moment; null if none are. */
     private @Nullable String pendingGapReason = "the backup was not running";
+
     private @Nullable Path currentFile;
     private FileId firstOpenId;
     private long appendedBytes;
@@ -55,6 +57,7 @@ public final class MomentLog {
                     || !previous.replicationIds().equals(moment.replicationIds())) {
                 startFile(moment);
             } else {
+                // The header lines give each shard's replication ID and slots. They are repeated only after a change.
                 String text = format(
                         previous.headerLines().equals(moment.headerLines()) ? List.of() : moment.headerLines(), moment);
                 Files.writeString(appendTo, text, StandardOpenOption.APPEND);
@@ -101,7 +104,8 @@ public final class MomentLog {
         Path closing = currentFile;
         if (closing != null) {
             currentFile = null;
-            // Advance past the closed file's ID. With EPOCH, the number grows by exactly one.
+            // Advance past the closed file's ID. An ID's number normally jumps to the given time, so passing EPOCH
+            // increases it by exactly one.
             firstOpenId = firstOpenId.next(Instant.EPOCH);
             PrivateFiles.force(closing);
         }

@@ -36,7 +36,9 @@ public final class MomentSelector {
     private static final String SALVAGE_HINT = ". As a last resort, --salvage restores each shard as far as it goes";
 
     private final BackupFolder backup;
+    /** The backup's restorable moments, grouped into segments. */
     private final Timeline timeline;
+
     private final boolean allowsSalvage;
 
     /** A restorable moment and its segment. */
@@ -122,7 +124,10 @@ public final class MomentSelector {
         });
     }
 
-    /** When the backup last recorded a moment or a write. */
+    /**
+     * When the backup last recorded a moment, restorable or not, or stored a write. Writes shortly after the segment are ignored, since
+     * writes normally reach the folder with some delay.
+     */
     private Instant lastActivityTime(Timeline.Segment lastSegment) {
         return Stream.concat(
                         Stream.of(backup.lastMomentTime()),
@@ -159,6 +164,8 @@ public final class MomentSelector {
             String name = String.valueOf(relativePath.getFileName());
             FileId shard = FileId.parse(topFolder, BackupRun.SHARD_PREFIX);
             FileId id = FileId.parse(name, shard == null ? "" : BackupRun.RUN_PREFIX);
+            // A damaged run matters if later moments were recorded and the run may hold their writes. A damaged
+            // periodic moment file matters unless it is older than the last usable file.
             boolean hides;
             if (shard != null && id != null) {
                 hides = backup.lastMomentTime().isAfter(lastSegment.last().time())
@@ -173,7 +180,10 @@ public final class MomentSelector {
         return false;
     }
 
-    /** Whether a run may contain writes that came after a segment. */
+    /**
+     * Whether a run may contain writes that came after a segment: the run is at least as new as the segment's run of the same shard. If the
+     * segment lacks that shard, any of its runs is used for the comparison. Run IDs sort by creation.
+     */
     private static boolean mayHaveLaterWrites(int shard, FileId runId, Timeline.Segment segment) {
         boolean hasShard = segment.runs().stream().anyMatch(required -> required.shard() == shard);
         return segment.runs().stream()
@@ -250,6 +260,8 @@ public final class MomentSelector {
                 throw missingMoment("has no moment at " + time + describeGapAt(time), time, nearbyTimes);
             }
             Match chosen = selectOccurrence(matches, time.toString(), occurrence);
+            // A periodic moment is taken at most MAX_LEAD before each full second. An older match means that the
+            // moment for the requested second was not taken in time.
             if (chosen.moment
                     .time()
                     .isBefore(time.truncatedTo(ChronoUnit.SECONDS).minus(MomentLimits.MAX_LEAD))) {
@@ -293,7 +305,7 @@ public final class MomentSelector {
      * @param occurrence as for {@link #at}
      */
     public RestorePoint named(String name, int occurrence) {
-        if (name.matches("[^#]+#[1-9]\\d{0,5}")) { // as Timeline.uniqueName gives it
+        if (name.matches("[^#]+#[1-9]\\d{0,5}")) { // NAME#2 means the second moment with that name
             int separator = name.indexOf('#');
             return named(name.substring(0, separator), Integer.parseInt(name.substring(separator + 1)));
         }
@@ -330,7 +342,10 @@ public final class MomentSelector {
         });
     }
 
-    /** Warnings if another moment may be nearer to the start of the loss. */
+    /**
+     * Returns warnings if the chosen moment precedes a key loss whose start is uncertain. The backup then names several candidate moments.
+     * Only a candidate of kind LAST is known to be right before the loss; PEAK is the last peak of the key count.
+     */
     private List<String> alternativeWarnings(Timeline.Segment chosen) throws IOException {
         RecordedIncident incident = chosen.file().incident();
         if (incident == null) {
@@ -367,7 +382,10 @@ public final class MomentSelector {
         return warnings;
     }
 
-    /** A time or a name may occur twice: a clock may have been set back, or a copy may have the files of two backups. */
+    /**
+     * Picks one of several moments with the same time or name, which occur if the clock was set back or the folder has the files of two
+     * backups. An {@code occurrence} of 0 (not specified) is accepted only if all matches have the same replication positions.
+     */
     private Match selectOccurrence(List<Match> matches, String requested, int occurrence) {
         boolean haveSamePositions = matches.stream()
                         .map(match -> match.moment.positions())
@@ -407,6 +425,7 @@ public final class MomentSelector {
         }
     }
 
+    /** Collects each shard's files up to the moment's offset. Throws if reading them reveals damage. */
     private RestorePoint toRestorePoint(Match match, List<String> initialWarnings)
             throws IOException, MomentMissingException {
         MomentFile file = match.segment.file();
@@ -438,6 +457,8 @@ public final class MomentSelector {
                     + ". Unless the source lacked them too, " + file.path() + " is damaged");
         }
         boolean isNamed = !file.name().isEmpty();
+        // The second argument says whether the moment is exact. The empty list means that no salvage has left anything
+        // out.
         return new RestorePoint(
                 time, isNamed && file.incident() == null, isNamed ? file.name() : null, shards, warnings, List.of());
     }

@@ -59,7 +59,8 @@ final class PrivateFiles {
                     attributes.setOwner(parentAttributes.owner());
                     attributes.setGroup(parentAttributes.group());
                 } catch (FileSystemException e) {
-                    // Only root may. Another user writes here because the folder's owner has allowed it.
+                    // Only root may change the owner. Any other user writes here with the permission of the folder's
+                    // owner.
                 }
             }
         }
@@ -127,10 +128,10 @@ final class PrivateFiles {
     }
 
     /**
-     * Whether a file is short or missing only because the folder was copied while the backup ran.
+     * Whether a file is short or missing only because the backup folder was copied while the backup ran.
      *
-     * <p>In such a copy, a short file was last modified before the backup completed it, and the folder of a missing file before the backup
-     * created it. Real truncation or deletion leaves a later modification time.
+     * <p>In such a copy, a short file has a modification time before {@code earliestCompletion}. If the file is missing, its folder has a
+     * modification time before {@code earliestCreation}. A real truncation or deletion leaves a later time.
      */
     static boolean wasCopiedWhileRunning(Path file, Instant earliestCreation, Instant earliestCompletion)
             throws IOException {

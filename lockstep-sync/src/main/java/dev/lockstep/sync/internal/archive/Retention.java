@@ -20,13 +20,20 @@ import java.util.stream.Stream;
 
 /**
  * Decides which moments (restore points) and runs (a shard's snapshot and the writes after it) a backup keeps, and deletes the rest. It
- * keeps the moments since a cutoff, the last moments of the previous run, and the {@linkplain #pinned pinned} moments before major key
- * losses. While no moment is restorable, it keeps everything. Immutable.
+ * keeps the moments since a cutoff, the last moments of the previous run, and the pinned moments. While no moment is restorable, it keeps
+ * everything. Immutable.
  *
- * <p>A segment is a sequence of restorable moments that need the same runs.
+ * <p><em>Periodic</em> moments are recorded every second. When the source loses keys (an <em>incident</em>), as by an accidental FLUSHALL,
+ * the backup also saves the preceding moment under a name. The moments before the largest losses are <em>pinned</em>: they do not expire
+ * until the user releases them.
+ *
+ * <p>A <em>segment</em> is a sequence of restorable moments that need the same runs. A named moment is a segment by itself.
  */
 public final class Retention {
-    /** A file leaves the header's list this long before its deletion, so that a slow copy by tar misses no listed file. */
+    /**
+     * The folder's header lists the files that must exist. A file is removed from that list this long before its deletion, so that a slow
+     * copy of the folder, as by tar, misses no listed file.
+     */
     private static final Duration UNLIST_LEAD_TIME = Duration.ofHours(1);
 
     private static final String RELEASED_SUFFIX = ".released";
@@ -86,6 +93,7 @@ public final class Retention {
         return segments.subList(Math.max(0, latest), segments.size());
     }
 
+    /** Keeps the shard's last earlier run that has a usable snapshot (an intact end offset of 0 or more). */
     private void keepPreviousRun(BackupRun latest) {
         backup.runs().stream()
                 .filter(run -> run.shard() == latest.shard()
@@ -121,6 +129,8 @@ public final class Retention {
 
     private static Precision precision(Timeline timeline, Timeline.Segment moment) {
         RecordedIncident incident = moment.file().incident();
+        // LAST means that the moment is right before a sudden loss. Otherwise the spread of the candidate moments
+        // gives the precision.
         if (incident != null && incident.candidate() == LossCandidate.LAST) {
             return Precision.SECONDS;
         }

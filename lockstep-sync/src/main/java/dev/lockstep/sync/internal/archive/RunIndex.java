@@ -18,15 +18,17 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The index file of a backup run, which is one shard's snapshot and the increments (incremental AOF files) after it. Each process that
- * resumes a run writes an index with a new name. Immutable.
+ * The index file of a backup run, which is one shard's snapshot and the increments (incremental AOF files) after it. The index lists these
+ * files with their replication offsets and checksums. Each process that resumes a run writes an index with a new name. Indexes of the older
+ * backup format 1 can still be read. Immutable.
  *
  * @param startedAt when the snapshot began to arrive
- * @param lineage the run's successive replication IDs, each with the offset from which it applies
- * @param files the snapshot and the contiguous increments. Only the last may be open
+ * @param lineage the run's successive replication IDs ({@code history()}), each with the offset from which it applies
+ * @param files the snapshot and the contiguous increments. Only the last may be open, that is, still being written
  * @param secretNames the names under which the source has run commands renamed by {@code rename-command}
- * @param crcBySha256 the CRC-32C of closed files, which is far cheaper to check. Earlier releases neither write nor keep it
- * @param openIncrementEnd in backup format 1, how far the open increment is on disk; null if only the increment itself shows that
+ * @param crcBySha256 the CRC-32C of each closed file, which is far cheaper to check than its SHA-256. Earlier releases neither write nor
+ *     keep it
+ * @param openIncrementEnd in format 1, how far the open increment is on disk; null if that must be read from the increment itself
  */
 record RunIndex(
         Path path,
@@ -231,7 +233,7 @@ record RunIndex(
         return false;
     }
 
-    /** Whether a later index has all its closed files. */
+    /** Whether the later index lists all closed files of this index. */
     boolean isContinuedBy(RunIndex later) {
         return files.stream()
                 .filter(RunFile::isClosed)

@@ -40,7 +40,10 @@ import org.jspecify.annotations.Nullable;
  * the writer and call {@link #resume}. Confined to one thread.
  */
 public final class RunWriter implements AutoCloseable {
-    /* An EndMarker line states how much of the open increment is valid. It is written only after those bytes are on disk. */
+    /* After each fsync, the writer appends a marker: a comment line (EndMarker) with the replication offset and a checksum of the file so
+     * far. After a crash, the open increment is valid up to its last marker.
+     *
+     * The run's index file lists the data files, with the size and checksums of each closed (finished) file. */
 
     private static final int CHUNK_BYTES = 256 << 10;
     private static final long MAX_INCREMENT_BYTES = 64 << 20;
@@ -48,15 +51,21 @@ public final class RunWriter implements AutoCloseable {
     private static final RespCommand EXEC = RespCommand.of("EXEC");
 
     private final Path folder;
+    /** Identifies this backup process in the names of the files that it writes. */
     private final FileId sessionId;
+
     private final Instant startedAt;
     private final List<RunFile> files;
+    /** The run's successive replication IDs ({@code history()}), each with the offset from which it applies. */
     private final List<Position> lineage;
+
     private final ByteBuf writeBuffer = Unpooled.buffer(CHUNK_BYTES);
     private final ByteBuf unitBuffer = Unpooled.buffer();
     private final MessageDigest digest = DataFile.newSha256();
     private final CRC32C crc = new CRC32C();
+    /** The source's names for commands that it has renamed with {@code rename-command}. */
     private final Set<String> secretNames;
+
     private final Map<String, String> crcBySha256;
     private boolean isIndexStale;
     private EndMarker lastMarker;
@@ -103,8 +112,9 @@ public final class RunWriter implements AutoCloseable {
     }
 
     /**
-     * Closes an increment that a failure left open, keeping its intact part. An increment of another process gets a new name: this folder
-     * may be an old copy, whose upload must not overwrite the complete increment.
+     * Closes an increment that a failure left open, by copying the part up to its last valid marker. The result is named after this
+     * process. This folder may be an old copy of a backup that later completed and uploaded the increment, and an upload under the old name
+     * would overwrite that complete file.
      */
     private void recoverOpenIncrement(RunFile previous, EndMarker expectedEnd) throws IOException {
         EndMarker end = previous.hasMarkers() && expectedEnd.bytes() > 0
@@ -290,7 +300,8 @@ public final class RunWriter implements AutoCloseable {
     }
 
     private void flushBuffer() throws IOException {
-        // Writes after a hole could never be restored. A run that is gone as a whole gets a new snapshot anyway.
+        // Fail if another program has changed the file, since writes after a hole could never be restored. If the
+        // index is gone too, the whole run was deleted, and the backup takes a new snapshot anyway.
         if (PrivateFiles.size(lastFile().uncompressedPath()) != incrementBytes && Files.exists(indexPath())) {
             throw new IOException(
                     "another program has cut, extended or deleted " + lastFile().uncompressedPath());

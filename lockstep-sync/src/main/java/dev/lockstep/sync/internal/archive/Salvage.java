@@ -20,7 +20,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The last-resort restore for a backup without a usable moment (a recorded position of all shards at one time). It restores each shard
- * independently, from the run (snapshot and later writes) that reaches furthest.
+ * independently, from the run (snapshot and later writes) that reaches furthest. For example, if one shard's files are damaged after 10:00
+ * and the others reach 10:30, only that shard loses the last half hour. The result describes each such loss for the user.
+ *
+ * <p>The recorded moments still serve as <em>observations</em> of a shard's offset and slots at a known time.
  */
 final class Salvage {
 
@@ -94,7 +97,7 @@ final class Salvage {
                     candidate.run,
                     candidate.run.filesUpTo(candidate.offset, damage::put),
                     new ShardSlots(SlotRange.of(owned), SlotRange.of(possiblyImported))));
-            // The folder does not know the damage of a run without an index.
+            // The backup's damage list does not cover runs whose lost index had to be rebuilt.
             Optional.ofNullable(candidate.run.damage())
                     .filter(text -> !losses.contains(text))
                     .ifPresent(losses::add);
@@ -106,7 +109,8 @@ final class Salvage {
             latest = candidate.completeUntil.isAfter(latest) ? candidate.completeUntil : latest;
         }
         // If reading has revealed new damage, start again: that candidate ends earlier than assumed, and another run
-        // may now reach further.
+        // may now reach further. Only files with checksum marker lines count, since only those show where the damage
+        // begins.
         List<Path> newlyDamaged = damage.keySet().stream()
                 .filter(file -> RunFile.hasMarkers(file)
                         && !backup.metadata().damagedFiles.contains(file))
@@ -119,6 +123,7 @@ final class Salvage {
             losses.add("The keys of the slots " + SlotRange.text(SlotRange.of(uncoveredSlots))
                     + ", of which no snapshot can be used, and any keys that were moving to their shard");
         }
+        // false, null: the restore point is not consistent across shards, and has no name.
         return shards.isEmpty() ? null : new RestorePoint(latest, false, null, shards, flushWarnings(selected), losses);
     }
 
@@ -172,11 +177,13 @@ final class Salvage {
     private static @Nullable ShardCandidate candidateOf(BackupRun run, List<MomentFile> files, Instant until)
             throws IOException {
         Observation last = lastObservation(run, files, observation -> !observation.time.isAfter(until));
+        // On the lineage means that the run had the observed replication ID at the observed offset.
         boolean isMomentInRun = last != null && run.index().isOnLineage(last.state.position());
         if (startedAfter(run, until) && !isMomentInRun) {
             return null;
         }
-        // Start from the run's intact end, and go back to the last checkpoint marker written by the time limit.
+        // Start from the end of the run's undamaged part. If the run goes on past the time limit, go back to the last
+        // marker (an AOF line with an offset and the time of writing) within the limit.
         long end = Math.max(run.startOffset(), run.intactEndOffset());
         long offset = end;
         Instant arrivedAt = run.writtenAt(end);
@@ -204,7 +211,9 @@ final class Salvage {
     }
 
     /**
-     * The time up to which an offset includes all writes. That is long before its arrival if the snapshot was slow or the stream lagged.
+     * Estimates the time up to which an offset includes all of the source's writes. If the backup was not lagging, that is the time at
+     * which the offset arrived. After a slow snapshot or with a lagging stream, it is the later of the snapshot's creation and the last
+     * observation at or below the offset.
      */
     private static Instant estimateCompleteUntil(BackupRun run, List<MomentFile> files, long offset, Instant arrivedAt)
             throws IOException {
@@ -222,7 +231,10 @@ final class Salvage {
                 .orElse(arrivedAt);
     }
 
-    /** The last matching observation of the run's shard. In each file, the matching moments must come first. */
+    /**
+     * The last observation of the run's shard that meets the condition; null if there is none. Within a file, once the condition is false
+     * it must be false for all later moments.
+     */
     private static @Nullable Observation lastObservation(
             BackupRun run, List<MomentFile> files, Predicate<Observation> condition) throws IOException {
         for (int i = files.size() - 1; i >= 0; i--) {

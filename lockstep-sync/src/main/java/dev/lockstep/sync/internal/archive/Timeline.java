@@ -89,12 +89,15 @@ final class Timeline {
         }
     }
 
+    /**
+     * Splits a file's moments into segments. Reads the whole file only if its first and last moments are not restorable from the same runs.
+     */
     private void add(MomentFile file) throws IOException {
         pendingGapReason = file.gapReason() == null ? pendingGapReason : file.gapReason();
         List<BackupRun> requiredRuns = runsContaining(file.first());
         if (!requiredRuns.isEmpty() && requiredRuns.equals(runsContaining(file.last()))) {
             startSegment(
-                    file, file.first(), file.last(), requiredRuns); // offsets only grow, so these runs hold all between
+                    file, file.first(), file.last(), requiredRuns); // offsets only grow, so the runs cover all moments
             return;
         }
         List<BackupRun> previousRuns = List.of();
@@ -189,7 +192,10 @@ final class Timeline {
                 : Optional.of(periodicSegments.get(periodicSegments.size() - 1));
     }
 
-    /** The segment that ends with the latest restorable moment. Recording order decides, since the clock may have been set back. */
+    /**
+     * The segment that ends with the latest restorable moment: the last periodic segment, or an exact moment just after it. Recording order
+     * decides, since the clock may have been set back.
+     */
     Optional<Segment> latest() {
         Optional<Segment> last = lastPeriodic();
         return Stream.concat(

@@ -54,10 +54,12 @@ public final class BackupSource implements AutoCloseable {
                 .toList();
     }
 
+    /** Creates the sampler that reads the replication positions of all primaries for each moment (restore point). */
     MomentSource newMomentSource(Clock clock) {
         return new MomentSource(source, clock);
     }
 
+    /** Creates the monitor that detects when the source no longer receives the application's writes. */
     StalenessMonitor newStalenessMonitor(Path folder) {
         return new StalenessMonitor(source, folder, options.listener, nanoClock);
     }
@@ -66,6 +68,7 @@ public final class BackupSource implements AutoCloseable {
         return new PsyncSourceFactory(replicationAccess, options.psyncName, clock::millis);
     }
 
+    /** Creates the resolver that finds the standard names of commands renamed with {@code rename-command}. */
     RenamedCommandResolver newCommandResolver() {
         return new RenamedCommandResolver(name -> {
             NodeAddress node = nodesToReplicate().stream()
@@ -91,6 +94,7 @@ public final class BackupSource implements AutoCloseable {
             try (ServerConnection probe = source.probe(node)) {
                 ServerFacts facts = probe.facts();
                 if (facts.text("role").equals("master")) {
+                    // Checks that the primary has enough memory for the replication backlog.
                     SourceChecks.checkMemory(facts, options.ignoresSourceMemory).ifPresent(this::warnOrThrow);
                 }
                 if (source.isSharded()) {

@@ -32,10 +32,15 @@ public final class BackupSupervisor {
     private final Instant startedAt;
     private final BackupWarnings warnings;
     private final MomentLog momentLog;
+    /** Detects flushes and other key losses at the source, and saves the moment before each loss under a name. */
     private final IncidentTracker incidents;
+
     private final RecorderGroup recorders;
+    /** Closes the open files from time to time, since only closed files are uploaded. */
     private final FileRotation rotation;
+    /** Updates the folder's header, runs the uploader, and deletes expired files. */
     private final FolderMaintenance maintenance;
+
     private final ClosedFileUploader uploader;
     private final BackupHealthReporter healthReporter;
 
@@ -126,7 +131,9 @@ public final class BackupSupervisor {
         momentLog.closeCurrentFile();
         BackupFolder backup = archive.read();
         backup.force(); // a failed recorder has not closed its AOF file
+        // Instant.MAX makes all pending incidents due.
         incidents.recordDueIncidents(backup, Instant.MAX, options.listener::warning);
+        // The second argument forbids any deletion if this process has recorded no restorable moment.
         maintenance.protectRuns(
                 recorders.activeRuns(),
                 backup.latestTimeOfSession(archive.sessionId()).isEmpty());
@@ -141,8 +148,9 @@ public final class BackupSupervisor {
     /**
      * Runs one iteration: starts and stops recorders, reports health, rotates files, and updates which runs must be kept.
      *
-     * @return whether {@code --once} may end: this process has recorded a restorable moment after all snapshots that were due, and the
-     *     check whether the source still gets the application's writes has a result
+     * @param staleness checks whether the source still receives the application's writes
+     * @return whether {@code --once} may end. The staleness check must have a result, and this process must have recorded a restorable
+     *     moment after all due snapshots were taken
      */
     private boolean superviseOnce(StalenessMonitor staleness) throws InterruptedException {
         BackupFolder backup;

@@ -33,10 +33,12 @@ final class FolderMaintenance {
         this.deletesExpired = deletesExpired;
     }
 
-    /** Says which runs must not be deleted. Any thread may call this.
+    /**
+     * Sets the runs that must not be deleted. Any thread may call this.
      *
-     * @param runs those that are being written
-     * @param protectAll whether to delete nothing, because a loss of keys may still be unnoticed
+     * @param runs the runs that are being written
+     * @param protectAll whether to delete nothing, because the source may have lost keys and the moment before that loss is not yet
+     *     protected
      */
     void protectRuns(Set<Path> runs, boolean protectAll) {
         activeRuns = runs;
@@ -91,7 +93,9 @@ final class FolderMaintenance {
     /** One pass over the folder. The folder is read last, so that no other field is newer than that view. */
     private final class Pass {
         private final Instant cutoff = retentionCutoff();
+        /** Moment files with this or a later ID may still grow, so they are neither listed in the header nor uploaded. */
         private final FileId firstOpenId = momentLog.firstOpenFileId();
+
         private final Set<Path> protectedRuns = activeRuns;
         private final boolean wasAllowedToDelete = mayDelete;
         private final BackupFolder backup = context.archive().read();

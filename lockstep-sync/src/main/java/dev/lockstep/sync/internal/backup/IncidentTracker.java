@@ -72,8 +72,9 @@ final class IncidentTracker {
     private record NamedFlush(RecordedMoment moment, RecordedIncident incident) {
 
         /**
-         * Whether this flush's moment makes a candidate from the key counts redundant. It does if it has at least 90% of the candidate's
-         * keys. An EARLIEST candidate from well before the flush is kept, since it may precede an earlier stage of the loss.
+         * Whether the moment before this flush makes another candidate moment redundant, which is the case if it has at least 90% of that
+         * candidate's keys. The exception is an EARLIEST candidate (the earliest possible start of the loss) from well before the flush,
+         * since it may precede an earlier stage of the loss.
          */
         boolean supersedes(LossCandidate candidate, RecordedMoment other) {
             return moment.keyCount() >= other.keyCount() - other.keyCount() / 10
@@ -89,6 +90,10 @@ final class IncidentTracker {
     /** How many temporary keys of restores were removed, by second. */
     private final TreeMap<Long, Long> stagingDeletionsBySecond = new TreeMap<>();
 
+    /**
+     * Finds losses in the key counts. Each loss comes with candidate moments: LAST is right before a sudden drop, and EARLIEST and LATEST
+     * bound an uncertain start. The detector calls a loss pending, and holds it back, while the count is still falling.
+     */
     private final LossDetector detector = new LossDetector(pendingLosses::add);
 
     /** Replays the folder's last day, so that it also notices a loss that began before this process did. */
@@ -118,6 +123,10 @@ final class IncidentTracker {
         detector.add(moment);
     }
 
+    /**
+     * Queues a flush. A repetition within {@code FLUSH_DEDUP_WINDOW} is ignored, unless it comes from another shard while the first flush
+     * is still queued.
+     */
     synchronized void onFlush(Flush flush) {
         flushTimeByDescription
                 .values()
@@ -171,10 +180,11 @@ final class IncidentTracker {
     }
 
     /**
-     * Writes a named moment for each incident that is some seconds old.
+     * Stores named moments for all queued incidents, once any of them is older than {@code COALESCE_WINDOW}. Does nothing while the key
+     * count is still falling, or the writes before a loss are still arriving.
      *
-     * @param now {@link Instant#MAX} for all
-     * @param warnings gets a text for each
+     * @param now {@link Instant#MAX} to store all incidents without waiting
+     * @param warnings receives a message for each incident
      */
     void recordDueIncidents(BackupFolder backup, Instant now, Consumer<String> warnings) throws IOException {
         List<Flush> dueFlushes;
@@ -240,6 +250,10 @@ final class IncidentTracker {
                 && Duration.between(loss.time(), now).abs().compareTo(MomentLimits.MAX_WRITE_DELAY) < 0;
     }
 
+    /**
+     * Stores each candidate moment of a loss under a name, and warns the user. Omits the candidates that a flush at the same time makes
+     * redundant; {@code flush} is null if there was none.
+     */
     private static void recordLoss(
             Loss loss, @Nullable NamedFlush flush, BackupFolder backup, Consumer<String> warnings) throws IOException {
         Map<LossCandidate, RecordedMoment> candidates = candidatesOf(loss, backup);
@@ -324,6 +338,10 @@ final class IncidentTracker {
                                 first.positionBefore, moment.shards().get(0).slots(), moment.keyCount())));
     }
 
+    /**
+     * Whether the moment's offset in the flushed shard is not past the flush. Offsets are compared only within the same run (a snapshot and
+     * its stream), or under the same replication ID ({@code history()}).
+     */
     private static boolean isBefore(RecordedMoment moment, List<BackupRun> runs, Flush flush) {
         return IntStream.range(0, runs.size())
                 .filter(i -> runs.get(i).shard() == flush.shard)

@@ -151,7 +151,7 @@ final class KeyCountSeries {
         return last;
     }
 
-    /** The last sample up to {@code to} that has so many keys; {@code from} if no later one has. */
+    /** The last sample up to {@code to} with at least this many keys; {@code from} if no later sample qualifies. */
     private int lastWithAtLeast(long keys, int from, int to) {
         int last = to;
         while (last > from && keysAt(last) < keys) {
@@ -178,7 +178,10 @@ final class KeyCountSeries {
         return shortest;
     }
 
-    /** Follows a drop backwards from a sample within it, for as long as it exceeds a rate on average. */
+    /**
+     * Finds the start of a drop, searching backwards from the sample {@code within}. The start moves to an earlier sample whenever the
+     * count fell faster than {@code minKeysPerMilli} between the two. The search ends after {@code maxPauseMillis} without such a sample.
+     */
     int startOfDrop(int within, double minKeysPerMilli, long maxPauseMillis, int minStart) {
         int start = within;
         for (int i = within - 1; i >= minStart && millisBetween(i, start) <= maxPauseMillis; i--) {
@@ -200,8 +203,8 @@ final class KeyCountSeries {
     }
 
     /**
-     * Moves the start of a decline back from its peak, to before the count's changes within {@code marginMillis}. New keys can outnumber
-     * the first deletions, so these may have begun while the count still rose.
+     * Moves the start of a decline from its peak back to before the earliest change of the count in the preceding {@code marginMillis}. New
+     * keys can outnumber the first deletions, so the deletions may have begun while the count was still rising.
      */
     int beforeMaskedDecline(int peak, long marginMillis, int minStart) {
         int start = peak;

@@ -46,13 +46,13 @@ final class LossDetector {
     /** A drop by a quarter within this time is taken for a part of the loss, and not for the daily cycle. */
     private static final Duration STEEP_DROP_WINDOW = Duration.ofMinutes(30);
 
-    /** A pending loss goes on while it takes this share of the keys in each millisecond: 0.1% a second. */
+    /** A pending loss continues while the count falls by more than this fraction per millisecond: 0.1% a second. */
     private static final double ONGOING_FRACTION_PER_MILLI = 0.001 / 1_000;
 
-    /** A drop of 2% a second belongs to the loss right after it, however much steeper that is. */
+    /** A decline of 2% a second right before a sudden drop counts as part of that drop, even if the drop is much steeper. */
     private static final double ADJOINING_FRACTION_PER_MILLI = 0.02 / 1_000;
 
-    /** The daily cycle is assumed to take at most this share of the peak in each millisecond: 20% an hour. */
+    /** Normal traffic is assumed to lower the count by at most this fraction of the peak per millisecond: 20% an hour. */
     private static final double DAILY_CYCLE_FRACTION_PER_MILLI = 0.2 / 3_600_000;
 
     /** A step down within this time before a deletion may be its first stage. */
@@ -72,7 +72,10 @@ final class LossDetector {
             return Collections.max(candidates.values(), Comparator.comparingLong(Sample::elapsedMillis));
         }
 
-        /** Whether an earlier process already reported this loss. A replay sees a shard's restart later, at its first restorable moment. */
+        /**
+         * Whether an incident that an earlier backup process recorded at this time is the same loss. The restart of a single shard is
+         * matched by the moment before it, because a replay notices the restart only at the next restorable moment.
+         */
         boolean isCoveredBy(Instant incidentTime) {
             return lostMostKeys
                     ? !incidentTime.isBefore(time)
@@ -88,7 +91,13 @@ final class LossDetector {
     private record PendingLoss(int belowHalfIndex, int end, boolean isRestart) {}
 
     private final Consumer<Loss> listener;
+    /**
+     * The key count of each moment, and the searches in these samples. {@code excessLoss(rate, from, to)} is the number of keys lost beyond
+     * what the rate explains. {@code startOfDecline} and {@code startOfDrop} find where the count began to fall faster than a rate.
+     * {@code noiseKeys} and {@code fluctuationRate} measure the normal jitter before a sample.
+     */
     private final KeyCountSeries counts = new KeyCountSeries();
+
     private @Nullable RecordedMoment previous;
     private @Nullable PendingLoss pending;
 
@@ -101,7 +110,10 @@ final class LossDetector {
         this.listener = listener;
     }
 
-    /** Adds a stored moment. An earlier process has reported all losses up to a time. */
+    /**
+     * Adds a moment from disk after a restart of the backup. Moments up to {@code reportedUntil} trigger no report, since an earlier
+     * process has reported those losses.
+     */
     void replay(RecordedMoment moment, Instant reportedUntil) {
         if (moment.time().isAfter(reportedUntil) || moment.keyCount() < 0) {
             add(moment);
@@ -114,6 +126,7 @@ final class LossDetector {
         setBaseline(counts.lastIndex());
     }
 
+    /** Adds the next moment, unless its key count is unknown (negative). */
     void add(RecordedMoment moment) {
         long keys = moment.keyCount();
         if (keys < 0) {
@@ -159,7 +172,12 @@ final class LossDetector {
         return pending != null;
     }
 
-    /** @param now {@link Instant#MAX} to report a pending loss in any case */
+    /**
+     * Reports the pending loss if almost no keys are left, the count is rising again or has stopped falling, or the loss has been pending
+     * for too long.
+     *
+     * @param now {@link Instant#MAX} to report a pending loss in any case
+     */
     void reportIfEnded(Instant now) {
         PendingLoss loss = pending;
         if (loss == null) {
@@ -180,7 +198,10 @@ final class LossDetector {
         peakKeys = counts.keysAt(counts.peakIndex(baselineIndex, counts.lastIndex()));
     }
 
-    /** Keeps the previous sample however old it is, so that a loss between two runs of the backup is noticed. */
+    /**
+     * Drops the samples older than {@code WINDOW}. Always keeps the previous sample, so that a loss while the backup was not running is
+     * noticed.
+     */
     private void trim() {
         int last = counts.lastIndex();
         if (pending == null && counts.millisBetween(0, last) > WINDOW.toMillis() + TRIM_INTERVAL.toMillis()) {
@@ -248,7 +269,9 @@ final class LossDetector {
         return Optional.of(deletionLoss(loss, start, drop.keysPerMilli() / 3, minStart));
     }
 
-    /** Whether more than a few bulk expiries lie between the onset and the start of a drop. */
+    /**
+     * Whether the count was already falling between the onset and the start of a drop, by more than a few batches of expiring keys explain.
+     */
     private boolean wasDeclining(int onset, int start, int end) {
         int justBefore = counts.firstIndexWithin(MAX_PAUSE.toMillis(), start);
         // The drop itself may have begun late in the second before its visible start.
@@ -274,6 +297,7 @@ final class LossDetector {
         return counts.excessLoss(dailyCycleRate(), onset, end) > 0.1 * counts.keysAt(onset);
     }
 
+    /** The size, in keys, above which a fall at this sample is distinguishable from noise. */
     private long minStepKeys(int before) {
         return Math.max(MIN_STEP_KEYS, counts.noiseKeys(before));
     }
@@ -300,7 +324,7 @@ final class LossDetector {
             double minRate = Math.max(dailyCycleRate(), counts.lostPerMilli(onset, loss.end) / 3);
             int start = counts.startOfDecline(minRate, onset, loss.end);
             latest = Math.max(minLatest, beforeSecondFall(start, minRate, loss.end));
-            // A scan may find few of its keys at first.
+            // A deletion driven by SCAN may find few matching keys at first, so also look for a slower beginning.
             double rate = counts.lostPerMilli(start, loss.end);
             int first = counts.startOfDecline(Math.min(dailyCycleRate(), rate / 8), minStart, start);
             earliest = Math.min(beforeFirstStage(start, minStart), beforeMaskedStart(first, rate / 4, minStart));
@@ -311,7 +335,10 @@ final class LossDetector {
                 : suddenLoss(loss, latest, latest, latest);
     }
 
-    /** A single fall may be keys that expire in bulk, so only the second one shows that the loss has begun. */
+    /**
+     * The sample before the second fall after {@code start} that exceeds the noise. A single fall may be keys that expire together, so only
+     * a second fall shows that the loss has begun.
+     */
     private int beforeSecondFall(int start, double minRate, int end) {
         long minKeys = minStepKeys(start);
         int afterFirst = counts.lastBeforeFall(minKeys, minRate, start, end) + 1;
@@ -348,7 +375,7 @@ final class LossDetector {
         return first == start ? start : counts.beforeMaskedDeletions(first, minStart);
     }
 
-    /** Before a recent drop by a fifth, as when one shard fails after another; {@code start} if there is none. */
+    /** The sample before a recent drop by a fifth, as when one shard fails after another; {@code start} if there is no such drop. */
     private int beforeLargeDrop(int start) {
         Drop drop = start <= baselineIndex
                 ? null
@@ -387,6 +414,7 @@ final class LossDetector {
         return new Loss(counts.get(loss.end).time(), description, true, counts.keysAt(loss.end), candidates);
     }
 
+    /** Describes a shard that has a new replication ID ({@code history()}) and less than half of its keys; empty if there is none. */
     private static Optional<String> describeEmptiedShard(RecordedMoment before, RecordedMoment now) {
         return before.shards().stream()
                 .flatMap(earlier -> now.shards().stream()

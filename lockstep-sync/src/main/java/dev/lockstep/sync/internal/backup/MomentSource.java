@@ -87,14 +87,15 @@ final class MomentSource implements AutoCloseable {
                 "the primaries took " + lastLatency.toMillis() + " ms to answer, longer than their pause");
     }
 
-    /** By how much the clock of this machine was ahead of a primary's at the moment that was just taken; zero if no primary reports its time. */
+    /** How far this machine's clock was ahead of a primary's clock at the moment just captured; zero if no primary reports its time. */
     Duration clockSkew(RecordedMoment moment) {
         return serverTime == null ? Duration.ZERO : Duration.between(serverTime, moment.time());
     }
 
     /**
-     * Queries all primaries. If slots are migrating and writes are not paused, it queries twice and merges the samples, so that no moving
-     * key is missed.
+     * Queries all primaries. A migrating key would be missed if its new node were sampled before the move, and its old node after it. So
+     * during a migration without a pause, this method queries twice, and uses the second sample of each primary that received keys in
+     * between.
      *
      * @param pauseMillis how long to pause writes; 0 for no pause
      */
@@ -108,6 +109,8 @@ final class MomentSource implements AutoCloseable {
             }
             Instant time = clock.instant();
             lastLatency = Duration.between(startedAt, time);
+            // The samples are null if a primary both received and sent keys. The moment is also null if a node that
+            // was not sampled has a slot.
             RecordedMoment moment =
                     samples == null ? null : PrimarySample.toMoment(time.truncatedTo(ChronoUnit.MILLIS), samples);
             if (moment != null) {
@@ -172,6 +175,7 @@ final class MomentSource implements AutoCloseable {
         serverTime = micros < 0 ? serverTime : Instant.ofEpochMilli(micros / 1_000);
         Map<String, Long> calls =
                 CommandStats.calls(sharded ? String.valueOf(replies.get(2).string()) : "");
+        // The last two arguments count incoming and outgoing key migrations.
         return new PrimarySample(
                 position,
                 Keyspace.totalKeys(Keyspace.of(info)),

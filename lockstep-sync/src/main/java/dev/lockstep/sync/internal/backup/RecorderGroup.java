@@ -105,12 +105,17 @@ final class RecorderGroup {
                         shard.name(), new Recording(run.shard(), start(shard, run.shard(), run.folder()))));
     }
 
-    /** One shard at a time renews its snapshot, since the nodes of a source may share their machines. */
+    /**
+     * Starts a successor if the shard needs a new snapshot, or switches to the successor once it can take over. Only one shard at a time
+     * renews its snapshot, since the source's nodes may share machines.
+     */
     private void renewSnapshotIfDue(Shard shard, Recording recording, BackupFolder backup) throws InterruptedException {
         ShardRecorder next = recording.next;
         Path run = recording.current.runFolder();
         boolean isBroken = run != null && backup.isRunBroken(run);
         Instant now = context.clock().instant();
+        // An unknown command may be a renamed command that no other server can replay. A new snapshot contains its
+        // effect instead.
         boolean needsRepair = isBroken || recording.current.hasUnknownCommand();
         boolean isDue = recording.current.isSnapshotDue() || (needsRepair && now.isAfter(recording.nextRepairAt));
         if (next != null && (recording.current.isReplacedBy(next) || (isBroken && next.runFolder() != null))) {
@@ -135,7 +140,7 @@ final class RecorderGroup {
                 .start();
     }
 
-    /** Whether each shard has a snapshot that is not due for a new one, or has just got one. */
+    /** Whether every shard either has a snapshot that needs no renewal, or has renewed its snapshot since this process started. */
     boolean haveCurrentSnapshots() {
         return recordingsByShard.values().stream()
                 .allMatch(recording ->

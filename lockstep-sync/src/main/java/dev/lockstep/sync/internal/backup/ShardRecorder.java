@@ -53,7 +53,10 @@ final class ShardRecorder {
     /**
      * What all recorders of a backup share.
      *
+     * @param archive the locked backup folder
      * @param snapshotInterval the age at which a new snapshot is due
+     * @param incidents is notified of flushes, and saves a restore point before each
+     * @param commandResolver finds the standard names of commands renamed with {@code rename-command}
      * @param events receives a line for each new run
      * @param warnings receives a line for each failure
      */
@@ -84,6 +87,7 @@ final class ShardRecorder {
     /** False while the thread writes an increment, which an interrupt would close. Guarded by this. */
     private boolean interruptible = true;
 
+    /** The retry delay when the next attempt needs a snapshot. It doubles with each snapshot, and is reset after a minute of streaming. */
     private Duration snapshotBackoff = RETRY_DELAY;
 
     /** @param runFolder the run to resume; null to start with a snapshot */
@@ -126,12 +130,12 @@ final class ShardRecorder {
         rotationRequested.set(true);
     }
 
-    /** Whether it has written to its run, and found that no new one is due. */
+    /** Whether this recorder has written to its run, and no new snapshot is due. */
     boolean hasCurrentSnapshot() {
         return endOffset >= 0 && !snapshotDue;
     }
 
-    /** Whether its first attempt to continue a run may still replace that run's index. */
+    /** Whether this recorder is still reopening an existing run, which replaces that run's index file. */
     boolean isResuming() {
         return resuming;
     }
@@ -142,9 +146,9 @@ final class ShardRecorder {
     }
 
     /**
-     * Whether this recorder can be stopped in favour of its successor. The successor must have its snapshot, and this recorder should have
-     * reached that offset, so that no gap remains. It is not waited for if it has no run, or if the successor is over 1 GiB past its
-     * snapshot or already due for the next.
+     * Whether this recorder can be stopped in favour of its successor, which starts the shard's next run. The successor must have its
+     * snapshot. To avoid a gap, this recorder must also have reached that snapshot's offset, with three exceptions: this recorder has no
+     * run, the successor is over 1 GiB past its snapshot, or the successor's next snapshot is already due.
      */
     boolean isReplacedBy(ShardRecorder successor) {
         return successor.runFolder != null
@@ -210,7 +214,7 @@ final class ShardRecorder {
                     resuming = false;
                     Generation generation = spool.beginStream(writer.endPosition());
                     source.start();
-                    if (endOffset < 0) { // another process wrote this run. The spool takes the stream meanwhile
+                    if (endOffset < 0) { // an earlier process wrote this run; the spool buffers during the check
                         requireIntact(writer);
                     }
                     recordStream(writer, generation, spool, source);
@@ -277,7 +281,10 @@ final class ShardRecorder {
         return writer;
     }
 
-    /** Returns when it is stopped, or when the source has begun a new snapshot. */
+    /**
+     * Appends the generation's stream to the run, and frees the spool's data once it is in the run. Returns when the recorder is stopped,
+     * or the source has begun a new snapshot.
+     */
     private void recordStream(RunWriter writer, Generation generation, Spool spool, PsyncSource source)
             throws IOException, RetryLaterException, InterruptedException {
         setInterruptible(false);
@@ -305,6 +312,8 @@ final class ShardRecorder {
                 generation.discard("its run has ended");
             }
         } catch (SlotsMovedException | StreamStopsException e) {
+            // The stream cannot be followed past this point. Clearing runFolder makes the next attempt take a
+            // snapshot.
             writer.finish(context.clock.instant());
             runFolder = null;
             snapshotBackoff = Collections.min(List.of(snapshotBackoff, MAX_BACKOFF_DURING_MIGRATION));
@@ -314,7 +323,7 @@ final class ShardRecorder {
         }
     }
 
-    /** Returns whether it has reached the end of what has arrived. */
+    /** Appends commands and transactions (units) for one commit interval. Returns whether all data received so far has been read. */
     private boolean appendUntilCommitDue(CommandStream stream, RunWriter writer, Generation generation)
             throws IOException, InterruptedException {
         long startMillis = context.clock.millis();
@@ -349,6 +358,8 @@ final class ShardRecorder {
                     command = ReplicatedCommand.of(resolved);
                 }
             }
+            // A restore into the source deletes its temporary (staging) keys with UNLINK. That must not be mistaken
+            // for a key loss.
             if (command == ReplicatedCommand.UNLINK
                     && Staging.kindOf(unit.command(i).bytes(1)) != null) {
                 context.incidents.onStagingKeyDeleted(Instant.ofEpochMilli(context.clock.millis()));
@@ -372,7 +383,10 @@ final class ShardRecorder {
                 + " snapshot. To record such commands under their true names, grant the user +command|info");
     }
 
-    /** The command as a plain server can load it at any later time; null if it changes no data. */
+    /**
+     * Returns the command to store; null if it changes no data. A relative expiry time is made absolute, based on the command's arrival
+     * time, so that any server can load the command later.
+     */
     private @Nullable RespCommand storedForm(ReplicationUnit unit, int index, Generation generation) {
         RespCommand args = unit.command(index);
         ReplicatedCommand command = ReplicatedCommand.of(args);

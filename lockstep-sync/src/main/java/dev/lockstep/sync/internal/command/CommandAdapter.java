@@ -8,8 +8,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Adapts replicated commands to the target's server version. It refuses a command if the target would lose data that the user has not
- * allowed to be dropped. Commands that need no adaptation go to {@link EffectDecision}. Confined to one thread.
+ * Adapts replicated commands to the target's server version. For example, HSETEX becomes HSET for a target without hash field expiry. A
+ * command is refused if the target would lose data that the user has not allowed to be dropped. Confined to one thread.
+ *
+ * <p>The result is a {@code CommandEffect}, which describes what to send to the target. Commands that need no adaptation go to
+ * {@code EffectDecision}, which classifies them by the slots of their keys. The <em>canonical</em> form of a command has absolute expiry
+ * times, and omits conditions that the source has already checked.
  */
 public final class CommandAdapter {
     /* A hash field or set member whose expiry time is dropped is still removed from the target, because the source replicates an HDEL or
@@ -38,9 +42,9 @@ public final class CommandAdapter {
     }
 
     /**
-     * A payload that the target accepts; the same array if it accepts this one.
+     * Converts a RESTORE payload to the target's RDB format. Returns the same array if no conversion is needed.
      *
-     * @throws OperatorNeededException if there is none, or it would lose what is not allowed
+     * @throws OperatorNeededException if the payload cannot be converted, or only with a loss that is not allowed
      */
     public byte[] convertPayload(byte[] payload) {
         return losses.convertPayload(payload, format);
@@ -84,7 +88,8 @@ public final class CommandAdapter {
                 // Converting a RESTORE payload also drops these limits silently.
                 case XCFGSET -> target.supports(command) ? null : NO_OP;
                 case XIDMPRECORD -> target.supports(command) ? null : ifLossAllowed(Loss.DUPLICATE_IDS, NO_OP);
-                // The key is copied again, so that its released entries are treated as in a full copy.
+                // XNACK releases pending stream entries. The key is copied again, so that these entries are converted
+                // as in a full copy.
                 case XNACK -> target.supports(command) ? null : ifLossAllowed(Loss.RELEASED_ENTRIES, recopyKey());
                 case XSETID, XGROUP_CREATE, XGROUP_SETID ->
                     isTargetBeforeRedis7() ? standardEffect(StreamCommandOptions.withoutCounters(command, args)) : null;
@@ -118,7 +123,7 @@ public final class CommandAdapter {
             return command == ReplicatedCommand.SPERSIST ? NO_OP : ifLossAllowed(Loss.MEMBER_EXPIRY, NO_OP);
         }
 
-        /** The elements of an HSETEX or SADDEX, without their time. */
+        /** Rewrites an HSETEX or SADDEX as the command {@code name} (HSET or SADD), dropping the expiry time. */
         private CommandEffect withoutExpiry(String name, RespCommand canonical, Loss loss) {
             boolean hasExpiry = canonical.argEquals(2, "PXAT");
             // The form is: name key [PXAT time | KEEPTTL] FIELDS|MEMBERS count elements...
@@ -127,8 +132,8 @@ public final class CommandAdapter {
                     .add(canonical, 1)
                     .addRemaining(canonical, elementsStart)
                     .build();
-            // The type stays SADDEX, which accepts any reply. SADD would be expected to add a member, but the source
-            // may have changed only an expiry time.
+            // The first argument of SlotCommand determines the expected reply. It stays SADDEX, which accepts any
+            // reply. SADD would be expected to add a member, but the source may have changed only an expiry time.
             CommandEffect effect = new CommandEffect.SingleSlot(new SlotCommand(
                     command == ReplicatedCommand.SADDEX ? command : ReplicatedCommand.HSET,
                     older,
@@ -177,6 +182,7 @@ public final class CommandAdapter {
         }
 
         private @Nullable CommandEffect refusedIfTypeUnknown(String type) {
+            // The final true means that a restart with the suggested option resumes at this command.
             return target.supports(command)
                     ? null
                     : new CommandEffect.Refused(

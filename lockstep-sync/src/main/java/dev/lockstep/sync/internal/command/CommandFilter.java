@@ -9,8 +9,9 @@ import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Filters a replicated command by a copy's key selection: keeps it, drops it, rewrites it for the selected keys, or refuses it. A pure
- * function.
+ * Filters a replicated command by the keys that the user has selected for copying: keeps it, drops it, rewrites it for the selected keys,
+ * or refuses it. If only key {@code a} is selected, {@code MSET a 1 b 2} becomes {@code MSET a 1}, {@code RENAME a b} becomes {@code DEL
+ * a}, and {@code RENAME b a} is refused. A pure function.
  */
 public final class CommandFilter {
     /* The target lacks the value of an excluded key. So a write to such a key is dropped. A value computed from it is unknown,
@@ -49,6 +50,8 @@ public final class CommandFilter {
         if (command == null && !selection.hasDatabase(database)) {
             return DROPPED;
         }
+        // replicatedAs() is set for commands that should never be in a stream, such as SPOP. A later step refuses
+        // them.
         if (selection.isAll() || command == null || command.replicatedAs() != null) {
             return Result.of(args);
         }
@@ -71,6 +74,8 @@ public final class CommandFilter {
             return Result.of(args); // a flush removes only the selected keys anyway
         }
         IntPredicate isSelected = keyIndex -> selection.selects(database, args, keyIndex);
+        // The rule says how the command's keys relate: INDEPENDENT as in MSET, RELOCATED as in RENAME, DUPLICATED as
+        // in COPY, TRANSFERRED as in LMOVE, and COMPUTED as in ZUNIONSTORE. ONE_SLOT covers all other commands.
         return switch (command.crossSlotRule()) {
             case ONE_SLOT ->
                 command == ReplicatedCommand.MOVE
@@ -97,7 +102,8 @@ public final class CommandFilter {
     /**
      * Filters a command that moves data from one key to another, either of which may be excluded.
      *
-     * @param ifOnlyDestination null to refuse the command in that case
+     * @param ifOnlyOrigin the result if only the origin is selected
+     * @param ifOnlyDestination the result if only the destination is selected; null to refuse the command in that case
      */
     private static Result filterTwoKeys(
             ReplicatedCommand command,

@@ -41,7 +41,7 @@ public final class CommandStream {
     private GrowthLimit growthLimit = (bytes, waitNanos) -> true;
 
     private byte[] buffer = new byte[INITIAL_BUFFER_BYTES];
-    /** The offset of the buffer's first byte. */
+    /** The stream offset of the buffer's first byte. */
     private long bufferOffset;
 
     private int writeIndex;
@@ -60,7 +60,9 @@ public final class CommandStream {
     /** Where the current unit's commands begin, after any leading control commands. */
     private int commandsStart;
 
+    /** The argument bounds of each complete command in the current unit. */
     private final List<int[]> commands = new ArrayList<>();
+    /** The selected database for each entry of {@code commands}. */
     private int[] databases = new int[4];
 
     /** Saves a lookup, since consecutive commands often have the same name. */
@@ -78,7 +80,10 @@ public final class CommandStream {
         this.maxBulkBytes = Math.min(maxBulkBytes, MAX_UNIT_BYTES);
     }
 
-    /** The commands of an append-only file, which may have annotations between them. Its offsets are positions in the file. Its server may have had any proto-max-bulk-len. */
+    /**
+     * Creates a parser for an append-only file, which may have annotation lines between its commands. Offsets are positions in the file.
+     * Arguments may have any length that fits the buffer, since the {@code proto-max-bulk-len} of the file's server is unknown.
+     */
     public static CommandStream ofFile(StreamBytes file, long startOffset) {
         CommandStream stream = new CommandStream(file, startOffset, 0, MAX_UNIT_BYTES);
         stream.allowsAnnotations = true;
@@ -119,6 +124,8 @@ public final class CommandStream {
                     break;
                 }
             }
+            // More bytes are needed. If the current unit fills the whole buffer, the buffer must be allowed to grow
+            // first.
             if (writeIndex == buffer.length
                     && unitStart == 0
                     && !growthLimit.allows(doubledCapacity() - INITIAL_BUFFER_BYTES, waitNanos)) {
@@ -126,6 +133,8 @@ public final class CommandStream {
             }
             ensureWritable();
             ByteBuffer free = ByteBuffer.wrap(buffer, writeIndex, buffer.length - writeIndex);
+            // If only control commands are pending, do not wait: return them as an empty unit unless more data is
+            // available.
             boolean controlsOnly = commandsStart == writeIndex && unitStart < writeIndex;
             int read = source.read(bufferOffset + writeIndex, free, controlsOnly ? 0 : waitNanos);
             writeIndex += read;

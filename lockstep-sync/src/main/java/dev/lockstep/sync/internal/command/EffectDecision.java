@@ -53,6 +53,7 @@ public final class EffectDecision {
             int database,
             TargetCapabilities target,
             long executedAtMillis) {
+        // Servers normally replicate some commands only by their outcome, such as SPOP as SREM.
         String replacement = command.replicatedAs();
         if (replacement != null) {
             return new CommandEffect.Refused(
@@ -132,6 +133,10 @@ public final class EffectDecision {
         return new CommandEffect.SingleSlot(new SlotCommand(command, canonical, slot));
     }
 
+    /**
+     * Rewrites a command that the target lacks into equivalent older commands. Without an equivalent, the effect is {@code Unknown}, which
+     * makes the caller copy the command's keys again from the source.
+     */
     private static CommandEffect downgrade(
             ReplicatedCommand command, RespCommand canonical, TargetCapabilities target) {
         List<SlotCommand> commands = new ArrayList<>();
@@ -142,7 +147,8 @@ public final class EffectDecision {
             return new CommandEffect.Split(List.copyOf(commands));
         }
         String reason = "the target does not know " + command.commandName();
-        // Only keys of the selected database are read again at the source.
+        // Copying keys again covers only the selected database, so it cannot replace a command that writes to another
+        // database.
         return destinationDatabaseOf(command, canonical) < 0
                 ? new CommandEffect.Unknown(canonical, reason)
                 : new CommandEffect.Refused(reason
@@ -189,6 +195,10 @@ public final class EffectDecision {
         return false;
     }
 
+    /**
+     * Handles a command whose keys are in several target slots, according to how the keys relate: INDEPENDENT as in MSET, RELOCATED as in
+     * RENAME, DUPLICATED as in COPY, TRANSFERRED as in LMOVE, and COMPUTED as in ZUNIONSTORE.
+     */
     private static CommandEffect crossSlotEffect(
             ReplicatedCommand command, RespCommand canonical, int[] keyIndexes, TargetCapabilities target) {
         return switch (command.crossSlotRule()) {

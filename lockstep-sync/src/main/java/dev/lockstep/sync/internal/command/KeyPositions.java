@@ -62,6 +62,7 @@ public enum KeyPositions {
         return this == SORT_AND_STORE || this == RADIUS_AND_STORE ? indexes[indexes.length - 1] : indexes[0];
     }
 
+    /** Returns {@code keyCount} argument indexes, starting at {@code from} and {@code step} apart. */
     private static int[] range(int from, long keyCount, int step, int argCount) {
         if (keyCount < 1 || from + (keyCount - 1) * step >= argCount || keyCount > argCount) {
             throw new IndexOutOfBoundsException("Expected " + keyCount + " keys among " + argCount + " words");

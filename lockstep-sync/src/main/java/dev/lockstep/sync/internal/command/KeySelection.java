@@ -24,13 +24,17 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys that a copy reads from the source and manages in the target, and how their databases and names are mapped. Immutable.
+ * The keys that a copy (a sync job) or a load (an import of files) reads from its source and manages in the target, and how their databases
+ * and names are mapped. Immutable.
  *
- * <p>Methods take the target's database numbers and key names, unless a method or parameter name says "source".
+ * <p>Methods take the target's database numbers and key names, unless a method or parameter name says "source". With the prefix mapping
+ * {@code a:} to {@code b:}, for example, {@code selects} takes {@code b:1}, and applies the patterns to {@code a:1}.
  *
  * @param databases the selected source databases; empty for all
  * @param filter include and exclude patterns, applied to source names
- * @param metadataKeys the keys in which the copy stores its own state; they are named if several copies share the target
+ * @param mapping translates source databases and key names to those in the target, and back
+ * @param metadataKeys the keys in which the copy stores its own state; all other keys are user keys. If several copies share the target,
+ *     each copy is named, and has its own metadata keys
  * @param skippedKeys source keys that a load skips because another server's files have them; null if there are none
  * @param assignedSlots the source slots to copy, if other processes or threads copy the rest; null for all. Must not be modified
  */
@@ -62,7 +66,7 @@ public record KeySelection(
         this(databases, filter, mapping, metadataKeys, null, null);
     }
 
-    /** The same selection without these keys of the source. It cannot be stored in a target. */
+    /** Returns this selection without the given source keys. The exclusion is not part of the form that is stored in the target. */
     public KeySelection skipping(Predicate<DatabaseKey> sourceKeys) {
         return new KeySelection(databases, filter, mapping, metadataKeys, sourceKeys, assignedSlots);
     }
@@ -80,7 +84,7 @@ public record KeySelection(
                 intersection.cardinality() == KeySlot.COUNT ? null : intersection);
     }
 
-    /** The slots of the source whose keys it may take, as a new set. */
+    /** The selected source slots, as a new set. */
     public BitSet slots() {
         return assignedSlots == null ? SlotSets.all() : (BitSet) assignedSlots.clone();
     }
@@ -138,6 +142,8 @@ public record KeySelection(
      * skips metadata keys found in its source, whose names another copy may use.
      */
     private boolean matchesPatterns(byte[] key) {
+        // If a load builds a key under a temporary name, matchesFinalName tests the name that the key will finally
+        // have.
         return (metadataKeys.isNamed() && !filter.isAll()) ? filter.selectsUserKey(key) : filter.matchesFinalName(key);
     }
 
@@ -172,6 +178,10 @@ public record KeySelection(
                         : selectsSourceName(key.bytes()));
     }
 
+    /**
+     * Whether this is a user key that matches the patterns, or a temporary key that an earlier copy wrote to the source and that this load
+     * needs.
+     */
     private boolean selectsSourceName(byte[] sourceName) {
         return filter.selectsUserKey(sourceName) || mapping.staging().loadsTempKey(sourceName);
     }
@@ -216,7 +226,7 @@ public record KeySelection(
                 database, database == UNSELECTED_DATABASE ? UNSELECTED_NAME : nameAtTarget(source.bytes()));
     }
 
-    /** As {@link #toTargetKey}, in a selected database. */
+    /** Maps the name of a source key in a selected database, as {@link #toTargetKey} does. */
     public byte[] nameAtTarget(byte[] name) {
         if (mapping.isIdentity()) {
             return name;
@@ -247,7 +257,7 @@ public record KeySelection(
         return KeySlot.of(mapping.renamesKeys() ? Objects.requireNonNull(mapping.sourceName(target)) : target);
     }
 
-    /** Whether both may select the same key. May return true although they do not. */
+    /** Whether the two selections may have a key in common. False positives are possible. */
     public boolean mayShareKeys(KeySelection other) {
         if (!mapping.isIdentity() || !other.mapping.isIdentity()) {
             return true;

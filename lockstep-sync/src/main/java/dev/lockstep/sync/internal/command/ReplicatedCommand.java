@@ -30,12 +30,13 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The table of write commands and other commands of a replication stream. Each entry gives the positions of the keys, how the command is
- * applied if they span several slots, and the reply expected from a target with equal data. An entry with a string is never replicated
- * itself; the string says what servers send instead.
+ * The table of write commands and other commands of a replication stream. Each entry gives the positions of the keys, optionally how the
+ * command is applied if they span several slots, and the reply expected from a target with equal data. For example, {@code SMOVE(FIRST_TWO,
+ * TRANSFERRED, POSITIVE)} has its keys in the first two arguments, transfers an element between them, and must return a number above 0. An
+ * entry with a string is never replicated itself; the string says what servers send instead.
  *
- * <p>The reply is that of the command's {@link CanonicalForm}. For an unlisted command, the copy reads its keys again from the source, and
- * stops only if the source cannot name them.
+ * <p>The expected reply applies to the command as it is sent to the target (its {@code CanonicalForm}), such as SET in place of SETNX. For
+ * an unlisted command, the copy reads its keys again from the source, and stops only if the source cannot name them.
  */
 public enum ReplicatedCommand {
 
@@ -267,7 +268,7 @@ public enum ReplicatedCommand {
         this.replicatedAs = null;
     }
 
-    /** One that never reaches a replica. */
+    /** For a command that servers replace with {@code replicatedAs} when they replicate it. */
     ReplicatedCommand(String replicatedAs) {
         this.keyPositions = NONE;
         this.crossSlotRule = ONE_SLOT;

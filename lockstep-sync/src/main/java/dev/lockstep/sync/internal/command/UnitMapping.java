@@ -14,16 +14,16 @@ import java.util.Arrays;
  * give it in the target. A pure function.
  */
 public final class UnitMapping {
-    /* All later steps then know only the target's names. A key that is not selected gets a special name that no selection takes,
-     * because its own name might be the mapped name of a selected key. */
+    /* All later steps then see only the target's names. A key that the user has excluded is renamed to a placeholder, which a later filter
+     * drops. It cannot keep its name, because that might equal the mapped name of a selected key. */
 
     private static final RespCommand NO_OP = RespCommand.of("PING");
 
     private UnitMapping() {}
 
     /**
-     * @throws OperatorNeededException if a key cannot have its name at the target, or a command's keys are not certain
-     * @throws DivergenceException if only a full copy can do what the command does
+     * @throws OperatorNeededException if two keys could get the same target name, or a SORT pattern cannot be mapped
+     * @throws DivergenceException if only a new full copy can reproduce the command's effect
      */
     public static ReplicationUnit map(ReplicationUnit unit, KeySelection selection) {
         if (selection.mapping().isIdentity()) {
@@ -62,10 +62,12 @@ public final class UnitMapping {
         }
         byte[][] mapped = new byte[args.argCount()][];
         Arrays.setAll(mapped, args::bytes);
+        // The database that a MOVE or COPY writes to; -1 if the command names none.
         int destinationDatabase = EffectDecision.destinationDatabaseOf(command, args);
         for (int index : keyIndexes) {
-            // Only the second key of COPY is in the destination database.
-            // MOVE has one name for both databases, which must stay selected if only the destination is.
+            // Choose the database in which the key is looked up. The second key of COPY is in the destination
+            // database. The single key of MOVE is in both, so the destination is used if the origin database is not
+            // selected.
             boolean isDestination =
                     index == 2 || (command == ReplicatedCommand.MOVE && !selection.hasSourceDatabase(database));
             int keyDatabase = destinationDatabase >= 0 && isDestination ? destinationDatabase : database;

@@ -121,7 +121,7 @@ public abstract class CopyThread {
         return stopped;
     }
 
-    /** From now on a stop interrupts the session, because the next one can resume anywhere. */
+    /** From now on, a stop request interrupts the thread. For phases in which the next session can resume from any point. */
     protected final synchronized void allowInterrupt() throws InterruptedException {
         interruptible = true;
         if (stopped) {

@@ -10,8 +10,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The mutable progress of one source shard's copy, from which {@link SyncProgress.Lane} reports (one per shard) are built. It also notifies
+ * The mutable progress of one source shard's copy, from which {@code SyncProgress.Lane} reports (one per shard) are built. It also notifies
  * the user's listener of phase changes and failures. The copy's thread writes it, and any thread may read it.
+ *
+ * <p>A copy either follows the replication stream (PSYNC), or reads changed keys individually (key by key, or "keywise"). It is
+ * <em>live</em> once it has copied the existing data and caught up.
  *
  * <p>The lag of a PSYNC copy is the age of the oldest write that is not applied yet. It is the larger of two measures: one for writes that
  * have arrived, and one for writes known only from the primary's offset.
@@ -37,9 +40,13 @@ public final class ShardProgress {
     private long snapshotBytes;
     private long snapshotTotal = -1;
     private long keys;
+    /** The stream offset up to which the target has everything. */
     private long appliedOffset;
+    /** The offset up to which the source's stream has been received. */
     private long writtenOffset;
+    /** The number of commands and transactions applied, or of changed keys read by a key-by-key copy. */
     private long units;
+
     private long lagMillis;
     private String problem = "";
 
@@ -67,6 +74,7 @@ public final class ShardProgress {
         this.events = events;
     }
 
+    /** Sets the phase shown to the user from the phase that is stored in the target. */
     public void setPhase(ShardRecord.Phase recorded) {
         SyncProgress.Phase next = switch (recorded) {
             case COPY -> SyncProgress.Phase.FULL_COPY;
@@ -146,7 +154,10 @@ public final class ShardProgress {
         reportedProblem = "";
     }
 
-    /** As {@link #toLane()}, for a key-by-key copy, whose offsets count the bytes of the names of changed keys. */
+    /**
+     * Builds the report of a key-by-key copy. It has no replication offsets, so it reports the summed name lengths of the changed keys
+     * instead: those copied, and the total.
+     */
     public synchronized SyncProgress.Lane toKeywiseLane(long copiedBytes, long totalBytes, long waitedMillis) {
         return new SyncProgress.Lane(
                 shard,

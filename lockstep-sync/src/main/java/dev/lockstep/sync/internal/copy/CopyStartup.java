@@ -22,8 +22,11 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Starts a copy: checks source and target, acquires the lease that keeps other writers out, and prepares the target. If several processes
- * (members) share the copy, the first one also stores their slot assignment. Confined to one thread.
+ * Starts a copy (a sync job): checks source and target, acquires the lease (an expiring key in the target that keeps other writers out),
+ * and prepares the target. Confined to one thread.
+ *
+ * <p>Several processes, called <em>members</em>, can share a copy. The first member to start prepares the target, and stores the
+ * <em>assignment</em> there, which says which source slots each member copies.
  */
 final class CopyStartup {
 
@@ -57,6 +60,8 @@ final class CopyStartup {
         this.preflight = new PreflightRun(source, target, options);
         this.psyncSupport = preflight.awaitPsyncSupport();
         preflight.requireCopyPossible(psyncSupport);
+        // Throws if the source is itself a copy of the target, or another copy conflicts with this copy. The result
+        // identifies the source.
         this.inspectedSource = preflight.checkOtherCopies();
     }
 
@@ -94,11 +99,17 @@ final class CopyStartup {
     private CopyRecord startAsMember(CopyContext context, LeaseKeeper leaseKeeper)
             throws RetryLaterException, InterruptedException {
         try (TargetNode metadataNode = context.connectToRecords()) {
+            // Adds this copy, if it has a name, to the target's list of copies. Throws if another copy conflicts with
+            // it.
             context.lease().registry().register(metadataNode.connection());
         }
         return leaseKeeper.storedRecord();
     }
 
+    /**
+     * Decides whether to resume from the stored progress or start anew, and returns the record to start from. For a new copy, first checks
+     * that the user's key mapping does not turn two source keys into one.
+     */
     private CopyRecord prepare(CopyContext context, CopyRecord existing) throws InterruptedException {
         if (existing.shards().isEmpty()
                 || !inspectedSource.isSourceOf(existing)) { // a resumed copy checks the mapping on each write instead
@@ -139,6 +150,7 @@ final class CopyStartup {
             if (existing != null) {
                 return existing;
             }
+            // Ends any earlier assignment. Throws if one of its members is still running.
             leaseKeeper.endAssignment();
             prepare(wholeCopyContext, leaseKeeper.storedRecord());
             return new SlotAssigner(source, wholeCopyContext).assign(options.member);

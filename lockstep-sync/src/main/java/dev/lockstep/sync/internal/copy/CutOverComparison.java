@@ -32,7 +32,9 @@ import org.jspecify.annotations.Nullable;
 final class CutOverComparison implements AutoCloseable {
 
     private final RunningCopy copy;
+    /** Follows the replication streams or, as a {@code KeywiseCopier}, copies changed keys individually ("key by key"). */
     private final SourceCopier copier;
+
     private final CopyContext context;
     private final WriteStopMode stopMode;
     private final Proof proof;
@@ -62,6 +64,7 @@ final class CutOverComparison implements AutoCloseable {
     /** Compares all keys while writes go on. Returns false if they can be compared only after the writes have ended. */
     boolean compareEarly() throws InterruptedException {
         Baseline before = currentBaseline();
+        // begin() starts to track the changed keys. It returns null if the target cannot report its changes.
         IncrementalProof.Comparison started = canCompareEarly() && proof instanceof IncrementalProof incremental
                 ? incremental.begin(context.changedKeys(), context.repairRequests(), context.target(), progress)
                 : null;
@@ -77,7 +80,7 @@ final class CutOverComparison implements AutoCloseable {
         return true;
     }
 
-    /** Follows {@link #compareEarly}, and compares the keys that have changed until few are left. */
+    /** Follows {@link #compareEarly}: compares the keys that have changed until few are left, and returns the cut-over's next step. */
     Step converge() throws InterruptedException {
         boolean mayBeEqual = Objects.requireNonNull(earlyComparison).converge(stopMode == WriteStopMode.PAUSE);
         return afterEarlyComparison(mayBeEqual, invalidationReason());
@@ -113,7 +116,8 @@ final class CutOverComparison implements AutoCloseable {
     }
 
     /**
-     * Returns the cut-over's next step. If that is another early comparison, first discards this one and waits for the copy to catch up.
+     * Returns the cut-over's next step: report a difference if {@code mayBeEqual} is false, repeat the early comparison if it is invalid,
+     * and otherwise stop the writes. Before a repetition, discards the current comparison and waits for the copy to catch up.
      */
     Step afterEarlyComparison(boolean mayBeEqual, @Nullable String invalidationReason) throws InterruptedException {
         Step next = CutOverDecision.afterEarlyComparison(stopMode, attempts, mayBeEqual, invalidationReason);
@@ -191,7 +195,8 @@ final class CutOverComparison implements AutoCloseable {
     }
 
     /**
-     * Keeps the positions of the shards that have slots of this process. Its progress lists all those, even before their copy has begun.
+     * Keeps only the positions of the shards from which this process copies slots. The copier's progress lists all these shards, even
+     * before their copy has begun.
      */
     private List<PrimaryPosition> filterOwnShards(List<PrimaryPosition> positions) {
         if (context.options().member.isOnly()) {

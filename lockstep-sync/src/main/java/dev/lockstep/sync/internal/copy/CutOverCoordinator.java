@@ -41,7 +41,12 @@ final class CutOverCoordinator implements CutOverTask {
     private final RunningCopy copy;
     private final SourceCopier copier;
     private final CopyContext context;
+    /**
+     * Pauses the source's writes, and renews the pause. The pause is <em>broken</em> if a write may have been accepted, as after a
+     * failover. In mode STOPPED this object only checks that the primaries stay the same.
+     */
     private final SourcePause pause;
+
     private final WriteStopMode stopMode;
     private final CutOverRequest.Options options;
     /** The check that source and target are equal. */
@@ -49,13 +54,24 @@ final class CutOverCoordinator implements CutOverTask {
 
     private final CutOverListener listener;
     private final Consumer<String> progress;
+    /** Makes the target independent, by deleting the progress records and other metadata keys that the copy has stored there. */
     private final TargetHandOver handOver;
+    /**
+     * Compares the slots of this process. Its {@code baseline()} has the replication IDs at the start of the early comparison, and is null
+     * if there is no early comparison. Its {@code refresh()} compares the recently changed keys. A failover or a copy failure invalidates
+     * the early comparison.
+     */
     private final CutOverComparison comparison;
+    /**
+     * Sends instructions to the other members. Its await methods run the given task while they wait, and return false if a member has found
+     * a difference.
+     */
     private final CutOverFollowers followers;
 
-    /** Started only if writes are not paused. */
+    /** Detects client writes from the source's INFO counters. Started only if writes are not paused. */
     private final SourceWriteMonitor writeMonitor;
 
+    /** Aborts the cut-over during a Sentinel failover of the source, in which two nodes may accept writes. */
     private final SentinelFailoverGuard failoverGuard;
 
     /** The write activity observed up to the moment that writes stopped. */
@@ -116,6 +132,10 @@ final class CutOverCoordinator implements CutOverTask {
         }
     }
 
+    /**
+     * Runs the steps, normally in this order: COMPARE_EARLY, PAUSE (or AWAIT_STOP in mode ASK), APPLY_THE_REST (the last writes), COMPARE,
+     * APPLY_THE_PINGS (the replication pings sent during the comparison), END_COPY and HAND_OVER.
+     */
     private CutOver runSteps(Duration hold) throws InterruptedException {
         Step step = Step.COMPARE_EARLY;
         while (true) {
@@ -133,6 +153,7 @@ final class CutOverCoordinator implements CutOverTask {
                     return result;
                 }
                 case REPORT_UNEQUAL -> {
+                    // The arguments are: not done, how long writes were stopped, and no further pause.
                     return new CutOver(false, positions.isEmpty() ? Duration.ZERO : timeWithoutWrites(), Duration.ZERO);
                 }
             }
@@ -147,7 +168,7 @@ final class CutOverCoordinator implements CutOverTask {
         if (!isEarly) {
             return CutOverDecision.stepToStopWrites(stopMode);
         }
-        connect(); // before the last rounds: keys that change while it connects would lengthen the pause
+        connect(); // connect first: keys that changed during a later connect would lengthen the pause
         return comparison.converge();
     }
 
@@ -187,6 +208,10 @@ final class CutOverCoordinator implements CutOverTask {
         activityAtStop = writeMonitor.activity();
     }
 
+    /**
+     * Mode ASK: waits until the source has had no writes for a while. If {@code positions} is set, a later step has returned here, for
+     * example after another write.
+     */
     private Step awaitStop(WriterStopWaiter waiter) throws InterruptedException {
         if (positions.isEmpty()) {
             connect();
@@ -292,6 +317,7 @@ final class CutOverCoordinator implements CutOverTask {
         return true;
     }
 
+    /** Stops the copying in all members, and checks that no write or failure has occurred since the comparison. */
     private Step endCopy() throws InterruptedException {
         if (stopWaiter != null
                 && (!stopWaiter.confirmQuiet(activityAtStop)
@@ -314,6 +340,7 @@ final class CutOverCoordinator implements CutOverTask {
                 stopMode, comparison.describeBacklog(positions), findWrittenPrimary(), comparison.hadCopyFailure());
     }
 
+    /** Throws if a managed service has pointed its address to a new primary, while the copy is still connected to the former primary. */
     private void requireSameAddresses() throws InterruptedException {
         AddressMoveGuard.requireNotMoved(copy.source(), "source");
         AddressMoveGuard.requireNotMoved(context.target(), "target");
@@ -337,6 +364,7 @@ final class CutOverCoordinator implements CutOverTask {
     private CutOver finishUnpaused() throws InterruptedException {
         String connectedWritersWarning = writeMonitor.collectWriters().connectedWritersWarning();
         SourceWriteMonitor.Activity activity = writeMonitor.sampleNow();
+        // Throws if a client wrote to the source during the hand-over.
         CutOverDecision.afterUnpausedHandOver(findWrittenPrimary(activity));
         comparison.publishResult();
         progress.accept(activity.describe() + connectedWritersWarning);

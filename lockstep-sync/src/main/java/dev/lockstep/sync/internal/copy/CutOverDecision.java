@@ -36,11 +36,13 @@ final class CutOverDecision {
         AWAIT_STOP,
         /** Wait until the target has all that the source had when its writes were paused. */
         APPLY_THE_REST,
+        /** Compare the keys that remain after the early comparison, or all keys if there was none. */
         COMPARE,
         /** Wait for what the source has replicated during the comparison: the pings to its replicas. */
         APPLY_THE_PINGS,
+        /** Stop copying. */
         END_COPY,
-        /** Remove the copy's records from the target, and hold the pause. The last step. */
+        /** Delete the copy's progress records from the target, and keep the source paused while the application switches. The last step. */
         HAND_OVER,
         /** The last step if the two sides differ. The target stays a copy. */
         REPORT_UNEQUAL
@@ -132,8 +134,11 @@ final class CutOverDecision {
     }
 
     /**
+     * Chooses the step while the target catches up with the stopped source.
+     *
      * @param step {@link Step#APPLY_THE_REST} or {@link Step#APPLY_THE_PINGS}; returned again while the wait goes on
-     * @param pauses false if the user has stopped the writes; no client waits for the cut-over then, so it has no time limit
+     * @param backlog describes what the target still lacks; null if it has caught up
+     * @param pauses whether CLIENT PAUSE is blocking the source's clients. Only then does the wait have a time limit
      */
     static Step whileApplying(Step step, @Nullable String backlog, boolean pauses, Duration waited) {
         if (backlog == null) {
@@ -149,8 +154,8 @@ final class CutOverDecision {
 
     /**
      * @param writtenPrimary a primary that has run a write since the user stopped the writers; null if none has
-     * @param hadFailure whether the copy had a transient failure since the comparison began. Its progress alone would not reveal a lost
-     *     target.
+     * @param hadFailure whether the copy had a transient failure since the comparison began. The target may then have lost data, which the
+     *     copy's offsets would not show
      */
     static Step afterComparison(boolean equal, @Nullable String writtenPrimary, boolean hadFailure) {
         requireNoWrite(writtenPrimary);

@@ -86,7 +86,10 @@ final class CutOverFollowers implements AutoCloseable {
         return new SyncException("The cut-over is called off by member " + follower.member + ". " + reason);
     }
 
-    /** Waits until all have compared what they can while writes continue. Returns false if one has already found a difference. */
+    /**
+     * Waits until all followers are ready, running {@code refresh} periodically. Returns false if a follower has already found a difference
+     * between source and target.
+     */
     boolean awaitReady(WriterStopWaiter.PeriodicTask refresh) throws InterruptedException {
         await(0, REFRESH_INTERVAL, () -> {
             refresh.run();
@@ -96,8 +99,8 @@ final class CutOverFollowers implements AutoCloseable {
     }
 
     /**
-     * Waits until all have acknowledged the latest instruction. Returns whether all found their slots equal; false if the task ends the
-     * wait.
+     * Waits until all followers have acknowledged the latest instruction, and returns whether they all found their slots equal. Runs the
+     * task meanwhile, and returns false as soon as the task does.
      */
     boolean awaitAcks(WriterStopWaiter.PeriodicTask task) throws InterruptedException {
         return await(instruction.sequence(), Duration.ZERO, task)
@@ -175,7 +178,12 @@ final class CutOverFollowers implements AutoCloseable {
     private final class Follower implements CutOverListener {
 
         private final Member member;
+        /**
+         * Writes the request and the instructions to a key in the target, and reads the member's status from there. Its {@code latestAck()}
+         * is null while the member is not ready.
+         */
         private final CutOverRequestSender sender;
+
         private final Thread thread;
         private volatile @Nullable String failure;
 
@@ -189,6 +197,8 @@ final class CutOverFollowers implements AutoCloseable {
 
         private void sendRequest(CutOverRequest.Options options) {
             try (sender) {
+                // newCopyId() only supplies an ID for the request. send() blocks until the member's cut-over has
+                // ended.
                 sender.send(Long.toHexString(context.newCopyId()), options);
             } catch (InterruptedException e) {
                 failure = "Its order was withdrawn";

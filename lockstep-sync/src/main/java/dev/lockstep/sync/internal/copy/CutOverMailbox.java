@@ -73,6 +73,8 @@ final class CutOverMailbox implements AutoCloseable {
             return false;
         }
         String ttlMillis = Long.toString(REQUEST_TTL.toMillis());
+        // If the key has appeared or expired since it was read, the conditional SET fails, and this method starts
+        // over.
         return connection()
                                 .call(
                                         "SET",
@@ -98,6 +100,7 @@ final class CutOverMailbox implements AutoCloseable {
     /** Returns null if there is no status for this request. The age is derived from the key's remaining TTL. */
     @Nullable
     ReceivedStatus readStatus(String requestId) throws RetryLaterException, InterruptedException {
+        // The last argument means that no error reply is tolerated.
         List<Reply> replies = connection()
                 .callInDatabase(
                         0,

@@ -38,6 +38,8 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
             throws InterruptedException {
         CopyContext context = copy.context();
         AtomicReference<@Nullable VerifyResult> localResult = new AtomicReference<>();
+        // An IncrementalProof can compare most keys while writes continue. Each process compares only the slots that
+        // it copies.
         IncrementalProof incrementalProof = ((IncrementalProof) proofFactory.apply(localResult::set))
                 .inSlots(context.selection().slots());
         // The cut-over compares keys before the pause only if it gets an IncrementalProof. The lambda hides that type,
@@ -46,6 +48,8 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
                 ? () -> incrementalProof.verifyAll(listener::step, context::nowNanos)
                 : (Proof) incrementalProof;
         CutOverFollowers followers = new CutOverFollowers(context, listener::step);
+        // The hand-over is the last step: it deletes the copy's state from the target, and records that a cut-over
+        // from this source took place.
         TargetHandOver handOver = new TargetHandOver(copy.leaseKeeper(), context, sourceUri());
         try {
             CutOver outcome;

@@ -51,14 +51,16 @@ final class CutOverRequestReceiver implements AutoCloseable {
 
         MemberInstruction latestInstruction();
 
-        /** @param ack null if this member is not ready any more */
+        /** @param ack the acknowledgement of an instruction; null to withdraw it, because this member must compare its keys again */
         void acknowledge(MemberInstruction.@Nullable Ack ack);
     }
 
     private final Handler handler;
     private final CopyContext context;
     private final CutOverListener listener;
+    /** Accesses the two expiring keys in the target that hold the request and its status. */
     private final CutOverMailbox mailbox;
+
     private final Thread thread = new Thread(this::runPollLoop, "lockstep-orders");
     private final Semaphore wakeUp = new Semaphore(0);
     private final CompletableFuture<OrderedCutOver> completion = new CompletableFuture<>();
@@ -108,6 +110,7 @@ final class CutOverRequestReceiver implements AutoCloseable {
     private @Nullable CutOverRequest acceptNextRequest() throws InterruptedException {
         try {
             CutOverRequest request = mailbox.readRequest();
+            // A request names its recipient by the owner of the lease, the lock that this process holds in the target.
             if (request == null
                     || request.isCancelled()
                     || request.id().equals(status.requestId())
@@ -123,6 +126,7 @@ final class CutOverRequestReceiver implements AutoCloseable {
         }
     }
 
+    /** Runs the cut-over on a worker thread, and publishes its status until it has ended. */
     private void serve(CutOverRequest request) throws InterruptedException {
         cancelReason = null;
         instruction = request.instruction();

@@ -41,11 +41,17 @@ public final class CutOverRequestSender implements AutoCloseable {
     /** A healthy copy writes its status several times a second. */
     private static final Duration UNRESPONSIVE_AFTER = Duration.ofSeconds(3);
 
+    /** Accesses the two expiring keys in the target that hold the request and its status. */
     private final CutOverMailbox mailbox;
+
     private final MetadataKeys metadataKeys;
     private final CutOverListener listener;
     private final LongSupplier nanoClock;
 
+    /**
+     * The member that receives the request. For an operator's request this starts as {@code Member.ONLY}, which stands for a copy run by a
+     * single process.
+     */
     private Member recipient;
     /** A placeholder until {@link #send} is called. */
     private volatile CutOverRequest request = new CutOverRequest(
@@ -117,7 +123,10 @@ public final class CutOverRequestSender implements AutoCloseable {
         instruction = next;
     }
 
-    /** Null while the member is not ready. */
+    /**
+     * The member's latest acknowledgement of an instruction; null until the member has done its first comparison of source and target, or
+     * while it repeats that.
+     */
     MemberInstruction.@Nullable Ack latestAck() {
         return latestAck;
     }
@@ -135,6 +144,7 @@ public final class CutOverRequestSender implements AutoCloseable {
      * the target). An operator's request for a shared copy goes to member 0, and needs all members to be running.
      */
     private String findRecipientProcess() throws RetryLaterException, InterruptedException {
+        // The target has a slot assignment only if several members share the copy.
         SlotAssignment assignment = recipient.isOnly() ? SlotAssignment.read(mailbox.connection(), metadataKeys) : null;
         if (assignment != null) {
             recipient = assignment.members().get(0);
@@ -149,6 +159,7 @@ public final class CutOverRequestSender implements AutoCloseable {
         if (owner != null) {
             return owner;
         }
+        // No process holds the lease. The rest of this method only chooses the error message.
         Optional<CutOverMark> mark = readCutOverMark();
         List<String> otherCopies = CopyRegistry.read(mailbox.connection()).otherNames(metadataKeys);
         String nameClause = metadataKeys.isNamed() ? " under the name '" + metadataKeys.name() + "'" : "";
@@ -283,6 +294,10 @@ public final class CutOverRequestSender implements AutoCloseable {
         lastRenewalNanos = nanoClock.getAsLong();
     }
 
+    /**
+     * Passes new progress lines to the listener. The prompt to stop the application's writers is passed once, at its position among the
+     * lines (-1 if there is no prompt).
+     */
     private void relayProgress(CutOverStatus status) {
         if (status.stopPromptLine() >= 0 && !stopPromptShown) {
             relayLinesUpTo(status, status.stopPromptLine());
@@ -300,8 +315,9 @@ public final class CutOverRequestSender implements AutoCloseable {
     }
 
     /**
-     * Deducts the status's age from the remaining write pause. The pause keeps running while the status is unread, and this process may
-     * have been suspended.
+     * Corrects a result for the time since it was written. After a cut-over the source stays paused for {@code held()}, in which the
+     * application must switch. That time runs while the status is unread, as when this process was suspended. If no time is left, the
+     * result becomes a failure.
      */
     static CutOverStatus adjustForAge(CutOverStatus status, Duration age) {
         OrderedCutOver result = status.result();

@@ -28,9 +28,16 @@ final class MemberCutOver implements CutOverTask {
 
     private final RunningCopy copy;
     private final CopyContext context;
+    /**
+     * Compares this member's slots. {@code converge()} rechecks the changed keys until few are left, and {@code refresh()} keeps their
+     * number small.
+     */
     private final CutOverComparison comparison;
+    /** Used here only to wait for the target's replicas, and to check that the target has lost no data. */
     private final TargetHandOver handOver;
+    /** PAUSE if the leader blocks the source's writes with CLIENT PAUSE; otherwise the operator stops the writers. */
     private final WriteStopMode stopMode;
+
     private final Consumer<String> progress;
     private final CutOverRequestReceiver.Leader leader;
     private final Supplier<@Nullable VerifyResult> latestResult;
@@ -66,7 +73,10 @@ final class MemberCutOver implements CutOverTask {
         return result;
     }
 
-    /** Returns false if the comparison must begin again. */
+    /**
+     * Runs the early comparison, if one is possible. Returns true if this member is ready for instructions, and false if the comparison
+     * must begin again.
+     */
     private boolean prepare() throws InterruptedException {
         boolean isEarly = comparison.compareEarly();
         handOver.connect();
@@ -79,7 +89,9 @@ final class MemberCutOver implements CutOverTask {
         return next != Step.COMPARE_EARLY;
     }
 
-    /** Null if the comparison must begin again. */
+    /**
+     * Reports readiness, and executes the leader's instructions. Returns the cut-over's result; null if the comparison must begin again.
+     */
     private @Nullable CutOver followInstructions() throws InterruptedException {
         long ackedSequence = 0;
         leader.acknowledge(new MemberInstruction.Ack(0, null));
@@ -100,9 +112,13 @@ final class MemberCutOver implements CutOverTask {
             }
             if (invalidationReason != null) {
                 leader.acknowledge(null);
+                // Discards the comparison, or throws after too many attempts. "true" means that no difference was
+                // found.
                 comparison.afterEarlyComparison(true, invalidationReason);
                 return null;
             }
+            // Execute a new COMPARE. Otherwise recheck the changed keys periodically, as long as the source may still
+            // receive writes.
             if (instruction.sequence() > ackedSequence && compare(instruction)) {
                 ackedSequence = instruction.sequence();
                 leader.acknowledge(new MemberInstruction.Ack(ackedSequence, latestResult.get()));
@@ -141,7 +157,10 @@ final class MemberCutOver implements CutOverTask {
         return true;
     }
 
-    /** Returns false if a newer instruction has arrived. */
+    /**
+     * Waits until the target has reached these replication positions of the source. Returns false if a newer instruction arrives first.
+     * Throws after a timeout if the source is paused.
+     */
     private boolean awaitCatchUp(MemberInstruction instruction, List<PrimaryPosition> positions)
             throws InterruptedException {
         long startNanos = context.nowNanos();
@@ -167,6 +186,7 @@ final class MemberCutOver implements CutOverTask {
         if (ackedSequence != instruction.sequence() - 1 || comparison.invalidationReason() != null) {
             throw new SyncException("A failure has made the comparison void. Give the order again");
         }
+        // Abort if a managed service has pointed its address to a new primary.
         AddressMoveGuard.requireNotMoved(copy.source(), "source");
         AddressMoveGuard.requireNotMoved(context.target(), "target");
         copy.stopCopier();
@@ -175,6 +195,7 @@ final class MemberCutOver implements CutOverTask {
         CutOverDecision.afterEndOfCopy(
                 stopMode, comparison.describeBacklog(positions), null, comparison.hadCopyFailure());
         handOver.requireNothingLost(comparison.shardNumbers(positions));
+        // The leader will delete this member's lease (its lock in the target), which must not count as a failure.
         copy.expectLeaseRemoval();
         leader.acknowledge(new MemberInstruction.Ack(instruction.sequence(), latestResult.get()));
         while (leader.latestInstruction().kind() != MemberInstruction.Kind.DONE) {

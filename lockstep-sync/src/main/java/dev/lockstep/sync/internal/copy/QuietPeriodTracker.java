@@ -15,10 +15,12 @@ import java.util.concurrent.TimeUnit;
  * periodic samples of the source's command counters. Times are monotonic. Not thread-safe.
  */
 final class QuietPeriodTracker {
-    /* A quiet period proves a stop only if it is far longer than the running application's usual gaps. So it must last several times the
-     * longest gap so far. A gap counts only as far as samples confirm it, so a slow sample does not create one.
+    /* A time without writes proves a stop only if it is far longer than the usual gaps between the application's writes. For example, if
+     * the longest gap so far was 2 s, the source must be quiet for 8 s. A gap counts only as far as samples confirm it, so a slow sample
+     * does not create a gap.
      *
-     * Busy writers mask the gaps of a periodic job. Its command still recurs regularly, so the quiet period must also outlast its next run. */
+     * Busy writers hide the longer gaps of a periodic job. So the intervals of each command are tracked too, and the quiet period must
+     * outlast the next expected call of every command that recurs regularly. */
 
     /** How long the source is observed before the operator is asked to stop the writers. */
     static final Duration MIN_OBSERVATION_TIME = Duration.ofSeconds(5);

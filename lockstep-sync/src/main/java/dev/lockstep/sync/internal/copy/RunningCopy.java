@@ -66,16 +66,22 @@ public final class RunningCopy implements AutoCloseable {
     private final AbandonmentWatcher abandonmentWatcher;
 
     private final CopyContext context;
+    /** Renews the lease, an expiring key in the target, in the background. */
     private final LeaseKeeper leaseKeeper;
+
     private final CopyEvents events;
     private final CopyMethod copyMethod;
+    /** Transfers the data: by PSYNC, or key by key ("keywise") with DUMP and RESTORE. */
     private volatile SourceCopier copier;
 
     /** Closes what the constructor opened, last first. */
     private final Deque<Runnable> closers;
 
     private final AtomicBoolean isCuttingOver = new AtomicBoolean();
-    /** The progress when a cut-over stopped the copier, which would then report its own end as a problem. Null while it runs. */
+    /**
+     * The per-shard progress at the time when a cut-over stopped the copier; null while the copier runs. It is saved because a stopped
+     * copier would report its own end as a problem.
+     */
     private volatile @Nullable List<SyncProgress.Lane> progressAtStop;
 
     /** Why a failed cut-over has ended the copy; null if none has. */
@@ -195,6 +201,7 @@ public final class RunningCopy implements AutoCloseable {
         return SlotRange.of(context.selection().slots());
     }
 
+    /** The progress of each source shard, including problems such as an unreachable primary. */
     public List<SyncProgress.Lane> progress() {
         List<SyncProgress.Lane> last = progressAtStop;
         return last != null
@@ -209,7 +216,10 @@ public final class RunningCopy implements AutoCloseable {
         copier.close();
     }
 
-    /** For a member that has stopped its copier. Member 0 will remove its lease, which is no failure. */
+    /**
+     * Called in a member that has stopped copying for a cut-over. The leader, member 0, will delete this member's lease, which must not
+     * count as a failure.
+     */
     void expectLeaseRemoval() {
         expectsLeaseRemoval = true;
     }
@@ -219,8 +229,8 @@ public final class RunningCopy implements AutoCloseable {
         Thread.interrupted(); // clear the interrupt that cancelled the cut-over; this thread ends anyway
         try (TargetNodes primaries = context.connect()) {
             CopyRecord stored = new TargetStore(primaries).readCopyRecord();
-            // No shard records means that the cut-over has deleted them. A member relies on the check of its slot
-            // assignment instead.
+            // If the shards' progress records are gone, the cut-over has deleted them, and there is nothing to resume
+            // from. A member detects that by the check of its stored slot assignment instead.
             if (stored.shards().isEmpty() && context.options().member.isOnly()) {
                 return false;
             }
@@ -252,7 +262,7 @@ public final class RunningCopy implements AutoCloseable {
     void awaitInSync(Consumer<String> progressLines) throws InterruptedException {
         while (!awaitInSync(REPORT_INTERVAL)) {
             if (abandonmentWatcher.problem() != null) {
-                AddressMoveGuard.requireNotMoved(source, "source"); // waiting would not cure that
+                AddressMoveGuard.requireNotMoved(source, "source"); // throws if the address now leads to a new primary
             }
             progressLines.accept("Waiting until the target has caught up: " + CutOverProgress.describe(progress()));
         }
@@ -271,6 +281,7 @@ public final class RunningCopy implements AutoCloseable {
                     + " accept orders, and give them one with CutOverOrder or lockstep cut-over");
         }
         WriteStopMode stopMode = context.options().writesStopped ? WriteStopMode.STOPPED : WriteStopMode.PAUSE;
+        // The last two arguments: no forced full comparison during the pause, and no minimum time without writes.
         CutOverRequest.Options cutOverOptions =
                 new CutOverRequest.Options(hold, stopMode == WriteStopMode.PAUSE, false, Duration.ZERO);
         // null: only a remotely requested cut-over leaves a mark in the target that blocks later copies.
@@ -309,7 +320,8 @@ public final class RunningCopy implements AutoCloseable {
             if (done) {
                 closers.push(task::close);
             } else {
-                // Undo the preparations for the hand-over.
+                // Undo the hand-over: remove the mark that blocks later copies, and again allow a member to write only
+                // while the target stores the members' slot assignment.
                 handOver.removeMark();
                 task.close();
                 context.lease().membership().setOutlivesAssignment(false);

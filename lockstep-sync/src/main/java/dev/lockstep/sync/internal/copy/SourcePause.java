@@ -22,8 +22,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Pauses writes at all primaries of a source during a cut-over. A background thread renews the pause until {@link #close} or {@link #hold}.
- * Only one other thread may call it.
+ * Pauses writes at all primaries of a source during a cut-over (the switch of the application to the target), so that the target can catch
+ * up completely. Call {@code connect} and then {@code begin}. A background thread renews the pause until {@code close} ends it, or
+ * {@code hold} extends it a last time. All methods must be called by one thread.
  */
 final class SourcePause implements AutoCloseable {
     /* CLIENT PAUSE WRITE blocks writing clients, so every acknowledged write is at or below the offset read afterwards. The pause is short
@@ -66,7 +67,10 @@ final class SourcePause implements AutoCloseable {
     private static final class PausedPrimary {
         final Shard shard;
         final ServerConnection connection;
-        /** Detects pauses by other clients. Null if CLIENT PAUSE is not used. */
+        /**
+         * Detects from the command statistics whether another client has also sent CLIENT PAUSE, whose pause a CLIENT UNPAUSE would end
+         * too. Null if CLIENT PAUSE is not used.
+         */
         final @Nullable ForeignPauseDetector foreignPauses;
 
         /**
@@ -138,7 +142,7 @@ final class SourcePause implements AutoCloseable {
         return usesClientPause;
     }
 
-    /** Connects to the present primaries, unless it is connected to them. */
+    /** Connects to the current primaries. Keeps the existing connections if they still work and the primaries are unchanged. */
     void connect() throws InterruptedException {
         if (!primaries.isEmpty() && hasSameOwners() && areAllReachable()) {
             return;
@@ -207,6 +211,7 @@ final class SourcePause implements AutoCloseable {
         }
     }
 
+    /** Whether the connected primaries are still exactly the owners of the source's slots. */
     private boolean hasSameOwners() {
         List<Shard> owners = source.shardsWithSlots();
         return owners.size() == primaries.size() && primaries.stream().allMatch(paused -> isOwner(paused, owners));
@@ -335,9 +340,9 @@ final class SourcePause implements AutoCloseable {
     }
 
     /**
-     * As {@link #throwIfBroken}, but asks every primary now.
+     * Renews the pause now, and throws if the source may have accepted a write since the pause began.
      *
-     * @return their positions, which advance even in a pause, by the pings to their replicas
+     * @return the primaries' positions. These advance even during a pause, because primaries ping their replicas
      */
     List<PrimaryPosition> renewAndVerify() throws InterruptedException {
         return renewOrAbort(PAUSE_MILLIS);
@@ -354,7 +359,8 @@ final class SourcePause implements AutoCloseable {
     }
 
     /**
-     * Checks once more, stops the renewals, and lets the pause run out after this time, or after the last renewal if that is later.
+     * Stops the renewals, and extends and verifies the pause a last time, so that the application can switch. The pause then expires by
+     * itself after {@code duration}, but no sooner than after {@code PAUSE_MILLIS}.
      *
      * @return how long the pause will last
      */
@@ -393,7 +399,10 @@ final class SourcePause implements AutoCloseable {
         }
     }
 
-    /** Returns whether the thread was interrupted meanwhile. */
+    /**
+     * Unpauses each primary that no other client has paused, and reports the remaining primaries. Returns whether the thread was
+     * interrupted meanwhile.
+     */
     private boolean unpause() {
         boolean interrupted = false;
         List<NodeAddress> stillPaused = new ArrayList<>();

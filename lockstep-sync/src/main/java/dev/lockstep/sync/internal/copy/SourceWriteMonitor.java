@@ -23,8 +23,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects client writes to a source by sampling the counters of all primaries on a background thread. Used by a cut-over that does not
- * pause writes. Thread-safe.
+ * Detects client writes to a source by sampling the INFO counters of all primaries on a background thread. A cut-over (the switch of the
+ * application to the target) that does not pause writes uses it to check that the writers have stopped. Thread-safe.
  */
 final class SourceWriteMonitor implements AutoCloseable {
     /* The counters are cumulative, so the sample after a failed one covers both. A primary that is new, or has a new replication ID, is
@@ -74,9 +74,12 @@ final class SourceWriteMonitor implements AutoCloseable {
     private final ReentrantLock lock = new ReentrantLock(true);
 
     private final Map<NodeAddress, ServerConnection> connections = new HashMap<>();
+    /** Each detector compares a node's counters with those of the previous sample. */
     private final Map<NodeAddress, WriteDetector> detectorsByNode = new HashMap<>();
+
     private final Map<NodeAddress, String> replicationIds = new HashMap<>();
     private final Set<String> writeCommands = new TreeSet<>();
+    /** Derives from the gaps between writes, and from periodic jobs, how long the source must be without writes. */
     private QuietPeriodTracker quietTracker;
 
     SourceWriteMonitor(ServerAccess source, LongSupplier nanoClock, Duration minQuietPeriod) {
@@ -156,7 +159,7 @@ final class SourceWriteMonitor implements AutoCloseable {
                 }
             }
         } finally {
-            // even if another primary has failed, since the next sample will not show this write
+            // Record the write even if another primary has failed, since the next sample will not show it again.
             if (writtenPrimary != null) {
                 writeCommands.addAll(calledCommands);
                 // Polling commands, such as a pop, recur even when they change nothing, so they do not count as

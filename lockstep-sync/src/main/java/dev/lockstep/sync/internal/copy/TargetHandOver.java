@@ -28,8 +28,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The last step of a cut-over: turns the target into an independent deployment by deleting the copy's metadata keys. It can leave a
- * cut-over mark, which keeps a restarted copy from overwriting the target. Confined to one thread at a time.
+ * The last step of a cut-over (the switch of the application from source to target): turns the target into an independent deployment by
+ * deleting the metadata keys that the copy has stored there. It can leave a cut-over <em>mark</em>, an entry that keeps a restarted copy
+ * from overwriting the target. Confined to one thread at a time.
+ *
+ * <p>The metadata includes a progress <em>record</em> per source shard, a <em>checkpoint</em> (applied stream offset) per slot, and the
+ * <em>lease</em>, which keeps other writers out. If several processes share the copy, it also includes the <em>assignment</em> of slots to
+ * these processes.
  */
 final class TargetHandOver implements AutoCloseable {
     /* The shards' progress records are deleted first, on the replicas too. Without them the other metadata is meaningless, and a restarted
@@ -72,7 +77,7 @@ final class TargetHandOver implements AutoCloseable {
         return sourceForMark != null;
     }
 
-    /** Connects now, so that the pause need not wait for it. */
+    /** Connects to the target in advance, so that connecting does not lengthen the pause of the source's writes. */
     void connect() throws InterruptedException {
         try {
             withRetries(1, primaries -> {});
@@ -203,7 +208,10 @@ final class TargetHandOver implements AutoCloseable {
         }
     }
 
-    /** Deletes all other metadata keys. Temporary keys do not outlast their transaction. */
+    /**
+     * Deletes the metadata keys that {@code removeRecords} has left. The copy's temporary keys need no clean-up, since they exist only
+     * within a transaction.
+     */
     void removeRemainingMetadata() throws InterruptedException {
         try {
             unlinkMetadataKeys();
@@ -218,6 +226,7 @@ final class TargetHandOver implements AutoCloseable {
             ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
             ServerConnection metadataNode = primaries.recordsConnection();
             List<CompletableFuture<Reply>> replies = new ArrayList<>();
+            // The set of keys that were waiting to be copied again.
             replies.add(metadataNode.send(
                     RespCommand.of("UNLINK", context.metadataKeys().suspectKeysKey())));
             for (int slot = 0; slot < (primaries.isSharded() ? KeySlot.COUNT : 1); slot++) {
@@ -232,8 +241,11 @@ final class TargetHandOver implements AutoCloseable {
             for (CompletableFuture<Reply> reply : replies) {
                 metadataNode.await(reply, RespCommand.of("UNLINK"));
             }
+            // Permits are keys that allow a connection to write. They are used for fencing where CLIENT KILL is
+            // refused.
             context.fence().revokeAllPermits(primaries);
             leaseKeeper.stopRenewing(); // or the deleted lease would be reported as lost
+            // Removes this copy from the list of copies that share the target.
             context.lease().registry().unregister(metadataNode);
             metadataNode.call(
                     "DEL",

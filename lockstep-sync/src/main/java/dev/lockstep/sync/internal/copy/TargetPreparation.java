@@ -113,6 +113,8 @@ final class TargetPreparation {
                 }
             } else if (options.existing == Existing.WIPE) {
                 existing.warnOfWipe();
+                // The flush is deferred until the copy's first write, so that a copy that fails its checks leaves the
+                // data intact.
                 context.pendingWipe().request(this::wipe);
             }
             if (isOtherSource) {
@@ -129,7 +131,10 @@ final class TargetPreparation {
         }
     }
 
-    /** Removes the marks of the cut-overs that the user has chosen to overwrite, so that a restart needs no such choice. */
+    /**
+     * Removes the cut-over marks that the user has overridden with {@code --overwrite-cut-over}, so that a restart does not need that
+     * option again.
+     */
     void removeCutOverMarks() throws InterruptedException {
         // EPOCH means that --overwrite-cut-over was not given.
         if (options.overwritesCutOverUpTo.equals(Instant.EPOCH)) {
@@ -153,10 +158,14 @@ final class TargetPreparation {
 
     private void wipe(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         new ExistingKeys(primaries, context).wipe();
-        new TargetStore(primaries).write(context.selection(), source.identity()); // a flush removes these too
+        // the flush has deleted this record too
+        new TargetStore(primaries).write(context.selection(), source.identity());
     }
 
-    /** Deletes the records of a new copy that does not begin. A copy that had begun earlier keeps them, to resume later. */
+    /**
+     * Reverts {@code prepare} after a later check has failed, by deleting the records of a new copy. A copy that had begun earlier keeps
+     * its records, so that it can resume.
+     */
     void undo(CopyRecord before) throws InterruptedException {
         if (!before.isStarted()) {
             try (TargetNodes primaries = context.connect()) {

@@ -12,8 +12,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * For a cut-over without {@code CLIENT PAUSE}: prompts the operator to stop the application's writers, and waits until the source has had
- * no writes for a long enough <em>quiet period</em>. Meanwhile it reports which clients still write. Confined to one thread.
+ * Prompts the operator to stop the application's writers, and waits until the source has had no writes for a long enough <em>quiet
+ * period</em>. Meanwhile it reports which clients still write. Used by a cut-over (the switch of the application to the target) without
+ * {@code CLIENT PAUSE}. Confined to one thread.
  */
 final class WriterStopWaiter {
 
@@ -32,7 +33,9 @@ final class WriterStopWaiter {
         boolean run() throws InterruptedException;
     }
 
+    /** Samples the source's write counters, and derives the required quiet period from the gaps between writes. */
     private final SourceWriteMonitor writeMonitor;
+
     private final CopyContext context;
     private final Consumer<String> progress;
     private final Runnable stopPrompt;

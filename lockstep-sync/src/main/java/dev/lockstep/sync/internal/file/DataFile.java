@@ -41,7 +41,7 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
     private final boolean compressed;
     private final List<Cursor> cursors = new ArrayList<>();
 
-    /** Null unless it hashes what is read. */
+    /** The running SHA-256 of the first {@code hashedBytes} uncompressed bytes; null while hashing is off. */
     private @Nullable MessageDigest hash;
 
     private long hashedBytes;
@@ -105,7 +105,10 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
         return new OperatorNeededException(path + text, cause);
     }
 
-    /** The failure of a read. An interrupt shows as one too, since it closes the file. */
+    /**
+     * Returns the exception to throw for a failed read. An interrupt closes the channel and so also fails the read; in that case this
+     * throws {@code InterruptedException}.
+     */
     public static OperatorNeededException readFailure(Path path, IOException cause) throws InterruptedException {
         if (Thread.interrupted()) {
             throw new InterruptedException();
@@ -213,6 +216,7 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
                 from);
     }
 
+    /** Returns the cursor that is closest before (or at) this uncompressed position, or else a new cursor at the start of the file. */
     private Cursor cursorBefore(long position) throws IOException {
         Cursor best = null;
         for (Cursor cursor : cursors) {
@@ -231,7 +235,7 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
         return best;
     }
 
-    /** Frees the memory of its cursors. It can still be read. */
+    /** Frees the memory of the gzip cursors. The file can still be read. */
     public synchronized void freeCursors() throws IOException {
         while (!cursors.isEmpty()) {
             cursors.remove(0).gzip.close();

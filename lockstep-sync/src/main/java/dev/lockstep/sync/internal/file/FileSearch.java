@@ -68,7 +68,7 @@ public final class FileSearch {
      */
     private List<ServerFiles> searchFolder(Path folder, int depth) throws IOException {
         List<Path> entries = list(folder);
-        // its subfolders must not be mistaken for separate servers
+        // This entry marks a Lockstep backup, whose subfolders must not be mistaken for separate servers.
         if (entries.contains(folder.resolve("lockstep-backup"))) {
             throw new OperatorNeededException(folder + " is a backup. Name that folder itself");
         }
@@ -104,7 +104,7 @@ public final class FileSearch {
         return servers;
     }
 
-    /** Leaves out hidden files, a server's unfinished ones, and the folder that only root may read on a volume. */
+    /** Lists a folder without hidden files, the temp-* files that a server has not finished, and lost+found, which only root may read. */
     private static List<Path> list(Path folder) throws IOException {
         try (Stream<Path> files = Files.list(folder)) {
             return files.filter(file -> !lowerCaseName(file).matches("\\..*|temp-.*|lost\\+found"))

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * Confined to one thread.
  */
 public final class VerifiedServerData implements AutoCloseable {
-    /* Later passes stop where this one did, so they ignore whatever a running server appends. */
+    /* Later passes over the files stop where the verification stopped, so they ignore whatever a running server appends meanwhile. */
 
     /** The length of the hexadecimal EOF mark of a diskless transfer, which {@code redis-cli --rdb -} leaves at the end of its output. */
     private static final int EOF_MARK_LENGTH = 40;
@@ -71,6 +71,7 @@ public final class VerifiedServerData implements AutoCloseable {
     }
 
     private void recordDamage(ServerFiles.Part part, long position, String description) {
+        // The last argument is the number of files that follow the damaged file.
         damage = new Damage(
                 part.path(),
                 position,
@@ -86,7 +87,7 @@ public final class VerifiedServerData implements AutoCloseable {
         return files;
     }
 
-    /** Null if all files are whole. */
+    /** The first damage that was found; null if all files are intact. */
     public @Nullable Damage damage() {
         return damage;
     }
@@ -142,6 +143,7 @@ public final class VerifiedServerData implements AutoCloseable {
 
         void run() throws IOException, InterruptedException {
             try {
+                // The second argument says whether the file stands alone, that is, is not listed in a manifest.
                 if (FileKind.isSnapshot(file, server.name().equals(part.path()))) {
                     readSnapshot();
                 }
@@ -215,6 +217,7 @@ public final class VerifiedServerData implements AutoCloseable {
             CommandStream stream =
                     file.commands(intactEnd, part.length(), position -> progress.onBuffered(position - intactEnd));
             try {
+                // A unit is one command or one whole transaction.
                 for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) {
                     commandCount += unit.commandCount();
                     maxCommandBytes = Math.max(maxCommandBytes, unit.endOffset() - intactEnd);

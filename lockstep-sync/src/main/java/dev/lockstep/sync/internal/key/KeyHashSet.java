@@ -41,7 +41,7 @@ public final class KeyHashSet {
         this.maxKeys = maxKeys;
     }
 
-    /** How many keys fit into a sixteenth of so many bytes. The table needs as much again while it is resized. */
+    /** Returns the key limit for a set that may use a sixteenth of this heap. While the table is resized, it needs that much again. */
     public static int maxKeysForHeap(long heapBytes) {
         return maxKeysForTable(heapBytes / 16);
     }
@@ -72,7 +72,11 @@ public final class KeyHashSet {
         }
     }
 
-    /** Adds the keys of another set with the same hash key; false if this one had any of them. Neither may have a bound. */
+    /**
+     * Adds all keys of another set that uses the same hash key. Neither set may have a size limit.
+     *
+     * @return true if the two sets had no key in common
+     */
     public boolean addAll(KeyHashSet other) {
         int expected = size() + other.size();
         while (4L * expected > 3L * (table.length / 2)) {
@@ -106,7 +110,7 @@ public final class KeyHashSet {
         }
     }
 
-    /** False once it has had to drop keys. */
+    /** Whether the set holds every added key. False once it has exceeded its limit and keeps only one partition. */
     public boolean isComplete() {
         return partitionCount == 1;
     }
@@ -175,7 +179,7 @@ public final class KeyHashSet {
         size = moved;
     }
 
-    /** Returns how many were added. */
+    /** Inserts a hash. Returns 1 if it was new, and 0 if the table already had it. */
     private static int put(long[] into, long high, long low) {
         int index = findIndex(into, high, low);
         if (!isZero(into[index], into[index + 1])) {

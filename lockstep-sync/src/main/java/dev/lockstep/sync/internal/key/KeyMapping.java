@@ -15,10 +15,14 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Maps source database numbers and key names to those in the target ({@code --map-database}, {@code --map-prefix}). During a load, a
- * {@link Staging} may then give some keys temporary names. Immutable.
+ * Maps source database numbers and key names to those in the target ({@code --map-database}, {@code --map-prefix}). For example, the prefix
+ * rule {@code old:=new:} turns {@code old:1} into {@code new:1}. Immutable.
  *
- * <p>Each target name corresponds to at most one source name. Several databases may be merged into one.
+ * <p>Each target name corresponds to at most one source name, so a source key {@code new:1} would be a conflict in this example. Several
+ * databases may be merged into one.
+ *
+ * <p>A load of RDB and AOF files may add a second step, the {@code Staging}: it writes some keys under temporary names, and later renames
+ * them to their final (mapped) names.
  */
 public final class KeyMapping {
 
@@ -159,8 +163,9 @@ public final class KeyMapping {
         if (staging.isNone()) {
             return revertPrefixes(target);
         }
-        // Remove the temporary name, undo the prefix mapping, and accept the result only if it maps forward to the
-        // same name.
+        // Extract the final name from the temporary name, undo the prefix mapping, and accept the result only if it
+        // maps forward to the same name. Lockstep's own temporary keys in the files (loadsTempKey) have no prefix
+        // mapping to undo.
         byte[] finalName = Staging.finalNameOf(target);
         byte[] source = staging.loadsTempKey(finalName) ? finalName : revertPrefixes(finalName);
         if (source != null && Arrays.equals(targetName(source), target)) {
@@ -200,7 +205,10 @@ public final class KeyMapping {
                 + KeyText.abbreviate(source) + "' would both become '" + KeyText.abbreviate(name) + "'";
     }
 
-    /** Whether some keys keep their names, while others get new ones. */
+    /**
+     * Whether a renamed key could collide with a key that keeps its name. A rule with an empty source prefix renames all keys, which rules
+     * that out.
+     */
     public boolean mayConflict() {
         return !prefixes.isEmpty() && prefixes.get(prefixes.size() - 1).from().length > 0;
     }

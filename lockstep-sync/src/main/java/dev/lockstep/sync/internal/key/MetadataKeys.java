@@ -6,10 +6,12 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /**
- * The names of the keys in which a copy stores its own state, in database 0 of its target. They are not user data. Each is
- * {@link #prefix()}, a hash tag that selects a slot, and a suffix. Keys that are not per slot live in slot 0.
+ * The names of the keys in which a copy (a sync job from a source to a target) stores its own state, in database 0 of the target. They are
+ * not user data. Each name consists of {@code prefix()}, a hash tag that selects a slot, and a suffix. Keys that are not per slot live in
+ * slot 0.
  *
- * <p>A <em>member</em> is one of several processes that share a copy. docs/internals/sync.md describes the contents.
+ * <p>A <em>member</em> is one of several processes that share a copy. A <em>cut-over</em> ends a copy, and hands the target to the
+ * application. docs/internals/sync.md describes the contents of the keys.
  *
  * @param name the name of a copy that shares its target with others; otherwise empty
  */
@@ -44,8 +46,8 @@ public record MetadataKeys(String name) {
     }
 
     /**
-     * The hash with the source's identity, the key selection, and each shard's phase and position. The unnamed one also lists the named
-     * copies.
+     * The hash with the source's identity, the key selection, and each shard's phase and position. The hash of {@code UNNAMED} also lists
+     * the named copies.
      */
     public String recordsKey() {
         return checkpointKey(0) + ":lanes";
@@ -74,7 +76,7 @@ public record MetadataKeys(String name) {
         return leaseEpochKey() + (member.isOnly() ? "" : ":" + member.index());
     }
 
-    /** The operator's request goes to member 0, or to the only process. */
+    /** The key through which a member receives a cut-over request. The operator's request goes to member 0, or to the only process. */
     public String cutOverRequestKey(Member member) {
         return checkpointKey(0) + ":order" + (member.index() == 0 ? "" : ":" + member.index());
     }
@@ -112,6 +114,7 @@ public record MetadataKeys(String name) {
         return checkpointKey(slot) + ":permit:" + writer.substring(writer.lastIndexOf('-') + 1);
     }
 
+    /** The key that exists while a load of RDB and AOF files is incomplete. */
     public String unfinishedLoadKey() {
         return checkpointKey(0) + ":load";
     }

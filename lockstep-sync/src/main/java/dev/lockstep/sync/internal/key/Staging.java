@@ -9,16 +9,21 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides which keys a load of files builds under temporary (staged) names before renaming them. A staged name is in the same slot as the
- * final name. Immutable.
+ * Decides which keys a load of RDB and AOF files writes under temporary (staged) names, so that replaying their commands cannot damage
+ * another key of the same name. The load renames them afterwards. Immutable.
  *
- * <p>It consists of {@code lockstep:load:{TAG}}, the marker of a {@link Kind}, and the final name. Staged keys are not
- * {@link MetadataKeys}: a copy or backup of the target needs them to replay the final rename.
+ * <p>A staged name consists of {@code lockstep:load:{TAG}}, the marker of a {@code Kind}, and the final name. The tag puts it into the same
+ * slot as the final name.
+ *
+ * <p>A <em>copy</em> is a sync job between two deployments. It keeps its state, and the values that it is still building, in metadata keys
+ * ({@code lockstep:ck:*}) in its target. Copies and loads normally skip metadata keys. Staged keys deliberately have another prefix: a copy
+ * or backup of the target needs them to replay the final rename.
  *
  * @param sharded whether the target is a cluster
  * @param stagesAllKeys whether every key is staged, so that the target's existing keys stay untouched ({@code --existing keep})
  * @param sharedSlots the source slots in which several shards have keys
- * @param includesTempKeys whether the files have values that a copy built under its temporary metadata keys
+ * @param includesTempKeys whether the files come from the target of a copy, and have values that this copy built under temporary metadata
+ *     keys
  */
 public record Staging(boolean sharded, boolean stagesAllKeys, BitSet sharedSlots, boolean includesTempKeys) {
 

@@ -38,7 +38,9 @@ final class ChangeTracker implements AutoCloseable {
     private final SourcePrimaries source;
     private final Set<Integer> databases;
     private final KeySelection selection;
+    /** Records the keys written since a reported flush. Any other key that still exists shows that its database was not flushed. */
     private final FlushTracker flushes = new FlushTracker();
+
     private final DirtyKeyQueue dirtyKeys;
     /** The streams and HyperLogLogs, which can change without a notification. */
     private final SilentlyChangingKeys silentKeys;
@@ -46,12 +48,14 @@ final class ChangeTracker implements AutoCloseable {
     private final RoundSchedule rounds;
     private final ChangeDetection.Kind feedKind;
     private final ServerAccess access;
+    /** The two redundant feed connections to each primary. */
     private final Map<Primary, NodeFeeds> feeds = new LinkedHashMap<>();
+
     private final boolean isFeedConfigVerified;
     private final Map<Primary, CommandCounts> commandCountsByPrimary = new HashMap<>();
     private FeedTrust trust;
 
-    /** @param databases the source's databases of which the target may have keys; the session adds to them */
+    /** @param databases the source databases whose keys the target may hold; a live set, to which the worker keeps adding */
     ChangeTracker(
             SourcePrimaries source,
             ChangeDetection detection,
@@ -99,9 +103,11 @@ final class ChangeTracker implements AutoCloseable {
     /** Replaces broken feeds, and requests a round if reports may be missing. */
     void repairFeeds() throws RetryLaterException, InterruptedException {
         syncFeedsWithPrimaries();
+        // advance() returns whether a feed has reported a flush since the last call.
         if (flushes.advance() && !flushesSparedCopiedDatabases()) {
             rounds.onFlush();
         }
+        // There is a gap if all feeds of a primary were down, or if the queue has dropped its entries.
         boolean gap = false;
         for (NodeFeeds node : feeds.values()) {
             gap |= node.repair();
@@ -145,6 +151,7 @@ final class ChangeTracker implements AutoCloseable {
         if (!commandCountsByPrimary.keySet().containsAll(source.primaries())) {
             repairFeeds(); // its feeds must be open before the round that a new primary causes
         }
+        // Keyspace notifications can be switched off at run time, so check the setting again.
         if (feedKind == ChangeDetection.Kind.EVENTS
                 && isFeedConfigVerified
                 && !source.executeOnAll(ChangeDetection.GET_SETTING).stream()
@@ -168,6 +175,8 @@ final class ChangeTracker implements AutoCloseable {
         } else if (unreported.contains(Unreported.FLUSH)) {
             rounds.onFlush();
         }
+        // Queue all keys of each affected kind. If there were too many of them to track, only a round finds the
+        // changes.
         for (Unreported keyKind : List.of(Unreported.STREAMS, Unreported.HYPERLOGLOGS)) {
             if (unreported.contains(keyKind) && !silentKeys.queueAllOfKind(keyKind, dirtyKeys)) {
                 rounds.request();
@@ -213,8 +222,8 @@ final class ChangeTracker implements AutoCloseable {
     }
 
     /**
-     * Whether an unreported change, found by a round, proves the feeds unreliable. Without command counts, FLUSHDB or SWAPDB may have
-     * caused it.
+     * Whether a round can test the feeds: whether a change that the round finds, and that no feed reported, proves the feeds unreliable. It
+     * does not if a gap or flush is still unrepaired, or without command counts, when FLUSHDB or SWAPDB may be the cause.
      */
     boolean canAuditFeeds() {
         return trust != FeedTrust.NONE

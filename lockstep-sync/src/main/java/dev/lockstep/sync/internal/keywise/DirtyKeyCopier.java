@@ -31,7 +31,7 @@ final class DirtyKeyCopier {
     private final DirtyKeyQueue dirtyKeys;
     private final Set<Integer> databases;
 
-    /** @param databases the source's databases of which the target may have keys; this adds to them */
+    /** @param databases the source databases whose keys the target may hold; this class adds newly found databases to the set */
     DirtyKeyCopier(
             SourcePrimaries source,
             KeyCopier copier,
@@ -50,9 +50,9 @@ final class DirtyKeyCopier {
      * Copies the next batch, and returns how many queue entries it took.
      *
      * @param urgent whether large keys are read without deferral
-     * @param sequenceAtRoundEnd the queue's sequence number when a full scan had ended. For a later entry, the target can have the key only
-     *     if this session wrote it, so needless deletions are skipped. An earlier entry may be for an older key of the target that a client
-     *     deleted before the scan read it
+     * @param sequenceAtRoundEnd the queue's latest sequence number at the end of a complete scan of all keys. It is used to skip needless
+     *     deletions. If a key was queued after that scan, the target can have it only if this session wrote it. If it was queued earlier,
+     *     the target may still have it from before this session, because a client deleted it at the source before the scan read it
      */
     int copyBatch(int maxKeys, boolean urgent, long sequenceAtRoundEnd)
             throws RetryLaterException, InterruptedException {
@@ -62,13 +62,16 @@ final class DirtyKeyCopier {
             source.databases().values().forEach(databases::addAll); // the change may be the first key of a new database
         }
         Map<DatabaseKey, DirtyKey> keys = resolveDatabases(taken);
-        // A suspected key only may have changed. Skip it if a cheap summary of its value is unchanged.
+        // An entry is either confirmed (the key has changed) or suspected (a stream or HyperLogLog that may have
+        // changed without a notification). Skip a suspected key if a cheap fingerprint of its value is unchanged.
         keys.keySet()
                 .removeAll(copier.findUnchanged(sortedByDatabase(keys).stream()
                         .filter(key -> entryOf(key, keys).suspected())
                         .toList()));
         deferred.forEach(entry -> keys.merge(entry.key(), entry, DirtyKey::merge));
         keys.replaceAll((key, entry) -> entry.confirmed());
+        // The arguments say that the keys come from the queue (true), and which keys the target can have only from
+        // this session.
         Outcome outcome = copier.copy(
                 sortedByDatabase(keys),
                 true,
@@ -105,7 +108,7 @@ final class DirtyKeyCopier {
         return Objects.requireNonNull(keys.get(key));
     }
 
-    /** Admits the large keys that may be read again at this moment, by their sizes. */
+    /** Returns a test, for one batch, of whether the budget allows reading a large key of the given size in bytes now. */
     BiPredicate<DatabaseKey, Long> largeKeyAllowance() {
         DumpBudget.Allowance allowance = shared.dumpBudget().allowance(context.nowNanos());
         return (key, bytes) -> {
@@ -120,6 +123,8 @@ final class DirtyKeyCopier {
         if (keys.isEmpty()) {
             return;
         }
+        // After a large read, a shard has a cooldown in which the budget admits no further large key. Note when each
+        // cooldown ended, to compute below how long it delayed each change.
         Map<String, Long> cooldownEndByShard = new HashMap<>();
         source.primaries()
                 .forEach(primary -> cooldownEndByShard.put(
@@ -129,6 +134,8 @@ final class DirtyKeyCopier {
         outcome.unread()
                 .forEach(key -> dirtyKeys.postpone(key, entryOf(key, keys).confirmed()));
         dirtyKeys.finishBatch();
+        // Warn of hot keys, which are too large for how often they change. A wait counts only if the value really
+        // differed.
         for (ReadCost cost : outcome.costs()) {
             long dirtySinceNanos = entryOf(cost.key(), keys).sinceNanos();
             long waitedNanos = cost.differed()

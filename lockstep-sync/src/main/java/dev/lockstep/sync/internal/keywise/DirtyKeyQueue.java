@@ -14,8 +14,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The source keys that a key-by-key copy must read again: deduplicated, oldest first, in bounded memory. Change notifications fill it, and
- * one worker drains it. Thread-safe.
+ * The source keys that a key-by-key copy must read again: deduplicated, oldest first, in bounded memory. Change notifications fill the
+ * queue, and one worker drains it. Thread-safe.
+ *
+ * <p>A new entry is <em>waiting</em>. Once the worker has taken it, it is <em>in flight</em> until the batch ends. The worker may put it
+ * back as <em>postponed</em> (the key could not be read, and is retried soon) or as <em>deferred</em> (the key is large, and reads of large
+ * keys are rate-limited).
  */
 final class DirtyKeyQueue {
 
@@ -84,7 +88,9 @@ final class DirtyKeyQueue {
     }
 
     private final long maxBytes;
+    /** This queue's share of {@code maxBytes}, the limit for all workers' queues together. Within its share, a queue never overflows. */
     private final long guaranteedBytes;
+
     private final LongAdder heapBytesOfAllQueues;
     private final LongSupplier nanoClock;
     private final Map<DatabaseKey, DirtyKey> waiting = new LinkedHashMap<>();

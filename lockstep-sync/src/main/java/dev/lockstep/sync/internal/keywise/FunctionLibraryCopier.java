@@ -41,11 +41,11 @@ final class FunctionLibraryCopier {
         this.context = context;
     }
 
-    /** Reads the libraries at one worker's primaries. The target gets those of all workers, once each has read its own. */
+    /** Reads the libraries at one worker's primaries. Once every worker has done so, writes the union of their libraries to the target. */
     void copy(WorkerPartition partition, SourcePrimaries source, TargetNodes target)
             throws RetryLaterException, InterruptedException {
         if (!context.selection().hasSourceSlot(0)) {
-            return; // the process that has slot 0 copies them
+            return; // if several processes share the copy, the one with slot 0 copies libraries
         }
         Map<String, byte[]> libraries = read(source);
         lock.lockInterruptibly();

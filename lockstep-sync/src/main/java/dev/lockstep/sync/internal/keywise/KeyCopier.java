@@ -24,9 +24,11 @@ import java.util.function.Predicate;
 
 /**
  * Copies batches of keys from source to target with DUMP and RESTORE, within the user's rate limit, and skips values that have not changed.
- * Keys come from change notifications (dirty keys) or from a full scan. Confined to one thread.
+ * The keys come from a full scan, or are <em>dirty</em>: reported by a change feed (client tracking or keyspace notifications). Confined to
+ * one thread.
  *
- * <p>For streams and HyperLogLogs it also reads a summary: a cheap reply that later reveals unreported changes.
+ * <p>Streams and HyperLogLogs can change without a notification, for example by XACK. So with each of them this class also reads a
+ * <em>summary</em> (XINFO STREAM, or the HyperLogLog's header). Comparing summaries later reveals such changes without a DUMP.
  */
 final class KeyCopier {
 
@@ -36,10 +38,13 @@ final class KeyCopier {
     /** The size that is assumed of a key if the source does not report it. */
     private static final long ASSUMED_VALUE_BYTES = 128 << 10;
 
-    /** Only larger keys get a TYPE query. A smaller stream is simply read once more to get its first summary, which costs less. */
+    /**
+     * On its first read, a key of at least this size gets a TYPE query, so that a stream's summary can be read together with its value. For
+     * a smaller stream it is cheaper to repeat the DUMP later.
+     */
     private static final long TYPE_CHECK_MIN_BYTES = 4 << 10;
 
-    /** A server does not count the time that it takes to send a reply. */
+    /** An estimate of the time to send a reply, which the server's own measurement of a command leaves out. */
     private static final long SENDING_NANOS_PER_BYTE = 1;
 
     /** What to do with a large key that has been read before. */
@@ -79,7 +84,9 @@ final class KeyCopier {
     /** The streams and HyperLogLogs, with their last summaries. */
     private final SilentlyChangingKeys silentKeys;
 
+    /** Blocks as needed to keep the user's limits on keys and bytes per second. */
     private final BatchPacer pacer;
+    /** Counts the connection failures per large key, and ends the copy if the same key keeps failing. */
     private final LargeKeyFailures largeKeyFailures;
 
     KeyCopier(
@@ -109,7 +116,12 @@ final class KeyCopier {
         return copy(requested, areDirty, mode, key -> false);
     }
 
-    /** @param existsOnlyIfWritten whether the target can have this key only if this object has written it */
+    /**
+     * As the other overload, but skips needless deletions.
+     *
+     * @param existsOnlyIfWritten true for a key that the target can have only if this copier wrote it. If the source lacks such a key and
+     *     it was never written, no deletion is sent
+     */
     Outcome copy(
             List<DatabaseKey> requested,
             boolean areDirty,
@@ -163,6 +175,7 @@ final class KeyCopier {
             }
             List<DatabaseKey> batch = keys.subList(from, to);
             ReadTimer timer = mode == LargeKeyMode.MEASURE ? new ReadTimer() : null;
+            // Blocks until the values fit into the heap budget that all workers share.
             shared.valueMemory().acquire(batchBytes);
             try {
                 int unreadBefore = outcome.unread().size();
@@ -201,9 +214,9 @@ final class KeyCopier {
     }
 
     /**
-     * Divides each primary's time among its values by their lengths.
+     * Divides the time that each primary spent on a batch among its values, in proportion to their payload lengths.
      *
-     * @param size of all keys in the source's memory, for a primary that does not count its time
+     * @param size the total bytes of the batch's keys in the source's memory; used to estimate the time if a primary does not report it
      */
     private static List<ReadCost> apportionCosts(
             List<Value> values, ReadTimer timer, long size, Set<DatabaseKey> differing) {
@@ -252,11 +265,12 @@ final class KeyCopier {
         return unchanged;
     }
 
-    /** Writes this key at its next read, although it has not changed at the source. */
+    /** Makes the next copy of this key write it to the target, even if it has not changed at the source. */
     void forceExpiryRewrite(DatabaseKey key) {
         digests.forgetExpiry(key);
     }
 
+    /** Notifies listeners, such as a running comparison of source and target, that they must check this key again. */
     private void notifyKeyChanged(DatabaseKey key) {
         if (context.changedKeys().hasListeners()) {
             DatabaseKey targetKey = context.selection().toTargetKey(key);
@@ -270,7 +284,7 @@ final class KeyCopier {
         }
     }
 
-    /** Returns the keys that differed. */
+    /** Writes the values that differ from what was last written to the target, and returns their keys. */
     private List<DatabaseKey> writeChanged(List<Value> values, boolean areDirty, Outcome outcome)
             throws RetryLaterException, InterruptedException {
         List<ValueWriter.Value> toWrite = new ArrayList<>();
@@ -285,7 +299,8 @@ final class KeyCopier {
                 toWrite.add(new ValueWriter.Value(
                         context.selection().toTargetKey(value.key()), value.payload(), value.expireAtMillis()));
             }
-            // A comparison may have seen a key between a change and its reversal, so it must check the key again.
+            // Notify even for a dirty key with an unchanged value: it may have been changed and changed back, and a
+            // running comparison of source and target may have seen the state in between.
             if (differs || areDirty) {
                 notifyKeyChanged(value.key());
             }
@@ -293,8 +308,9 @@ final class KeyCopier {
             bytes += payload == null ? 0 : payload.length;
         }
         if (!toWrite.isEmpty()) {
-            // Throws if the application has moved to another primary and this one may have been flushed since, which
-            // must not empty the target.
+            // After a failover, the copy may be reading a server that the application has abandoned. A flush of that
+            // server must not empty the target, so this throws if one may have happened. The argument says whether the
+            // batch deletes keys.
             shared.abandonment().checkNotFlushed(toWrite.stream().anyMatch(value -> value.payload() == null));
         }
         writer.put(toWrite);
@@ -315,6 +331,8 @@ final class KeyCopier {
         byte[] payload = value.payload();
         boolean changesSilently = silentKeys.onKeyRead(value.key(), payload, value.summary());
         if (payload == null) {
+            // remove() returns true if the key had been written without an expiry time, so that it cannot simply have
+            // expired.
             if (digests.remove(value.key())) {
                 outcome.changed().add(value.key());
             }

@@ -48,9 +48,13 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     /**
      * The state shared by all sessions and workers.
      *
-     * @param throttle limits the reads, and so the writes
+     * @param abandonment detects that the application has moved to another primary than the one being copied
+     * @param throttle the user's rate limit for reads, which also bounds the writes
      * @param heapBytes the heap size; the queue of changed keys, the hashes of written values and the values in flight each get a fraction
+     * @param dumpBudget limits the time that the source spends on repeated DUMPs of large keys
+     * @param hotKeys detects keys that are too large for how often they change
      * @param partitions the slots and the queue of changed keys of each worker
+     * @param valueMemory limits the heap used by values that have been read but not yet written
      * @param feedsMissedChange whether a round has found a change that no feed reported
      */
     record SharedState(
@@ -69,7 +73,9 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     private final SharedState shared;
     private final Consumer<ChangeDetection> onDetectionChange;
 
+    /** The requests to catch up. The workers complete each one when the target has every write that preceded it. */
     private final Set<CompletableFuture<Void>> catchUpRequests = ConcurrentHashMap.newKeySet();
+
     private volatile @Nullable RuntimeException exitCause;
 
     private ChangeDetection.@Nullable Kind announcedKind;
@@ -169,10 +175,13 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
         return fulfilled;
     }
 
+    /** Runs one session. After a {@code RetryLaterException}, the superclass backs off and calls this method again. */
     @Override
     protected void runSession() throws RetryLaterException, InterruptedException {
         allowInterrupt();
         try {
+            // Do not start if the application has abandoned this source server and it may have been flushed since. The
+            // argument (true) assumes that keys are missing, which the first round would delete in the target.
             shared.abandonment().checkNotFlushed(true);
             connectAndCopy();
         } catch (RetryLaterException | DivergenceException e) {
@@ -195,10 +204,12 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
                 announcedKind = detection.kind();
                 onDetectionChange.accept(detection);
             }
+            // With --existing wipe, the target is emptied only now, just before the first write.
             shared.context().pendingWipe().runIfPending(target);
             WorkerGroup group = new WorkerGroup(shared, target);
             try {
                 for (WorkerPartition partition : shared.partitions()) {
+                    // The first round reads every key, so the entries of the previous session are not needed.
                     partition.dirtyKeys().dropAll();
                     // A single worker uses this method's connections. With several, each opens its own, except that
                     // the first reuses the target connections.
@@ -215,6 +226,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
                                             detection));
                 }
                 source.checkConnections();
+                // Checks that the source has not lost its data, and records the copy's state in the target.
                 group.prepare(source);
                 if (group.size() > 1) {
                     source.close();
@@ -243,6 +255,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
         }
     }
 
+    /** The superclass resets its retry backoff whenever this number grows. */
     @Override
     protected long progressCounter() {
         return liveSessionCount;
@@ -267,6 +280,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
         return shared.progress().lanes();
     }
 
+    /** Returns the number of the progress record in the target. This process keeps the phase of all its shards in one record. */
     @Override
     public int shardNumberOf(String shard) {
         return KeywiseRecords.copyRecordNumberOf(shared.context().options().member);

@@ -27,7 +27,10 @@ final class KeywiseProgress {
     private static final Logger LOG = LoggerFactory.getLogger(KeywiseProgress.class);
 
     /* The lag is computed on each read from the workers' queues of changed (dirty) keys, which the feeds keep filling while the workers
-     * wait for a server. All shards show the phase and lag of the slowest worker. The phase DIVERGED here means not started yet, or failed. */
+     * wait for a server. All shards show the phase and lag of the slowest worker.
+     *
+     * Here the phases mean: DIVERGED, not started yet or failed; COPY, in the initial round; CATCH_UP, in a later round that makes up for
+     * lost notifications; LIVE, caught up. */
 
     private static final List<ShardRecord.Phase> PHASES_LEAST_ADVANCED_FIRST =
             List.of(ShardRecord.Phase.DIVERGED, ShardRecord.Phase.COPY, ShardRecord.Phase.CATCH_UP);
@@ -80,6 +83,8 @@ final class KeywiseProgress {
                 .mapToLong(DirtyKeyQueue.Backlog::lagNanos)
                 .max()
                 .orElse(0);
+        // This kind of copy has no replication offsets. It reports the byte totals of the changed keys' names instead:
+        // those copied, and all.
         return currentShards().stream()
                 .map(shard -> shard.toKeywiseLane(
                         totalBytes - pendingBytes, totalBytes, TimeUnit.NANOSECONDS.toMillis(lagNanos)))

@@ -48,30 +48,39 @@ final class KeywiseWorker implements AutoCloseable {
     private final SourcePrimaries source;
     private final TargetNodes target;
     private final DirtyKeyQueue dirtyKeys;
+    /** Numbers the rounds, and decides when the next one is due: periodically, on request, or after a gap or a flush of the source. */
     private final RoundSchedule rounds = new RoundSchedule();
+
     private final WorkerPartition partition;
     private final WorkerGroup group;
     private final KeywiseProgress.WorkerProgress progress;
+    /** Applies the user's rate limit, and adapts the batch size. */
     private final BatchPacer pacer;
+
     private final ValueReader reader;
 
     private final KeyCopier copier;
     private final DirtyKeyCopier dirtyKeyCopier;
 
+    /** Owns the feeds, which fill {@code dirtyKeys}, and knows whether they can be trusted to report every change. */
     private final ChangeTracker changeTracker;
+    /** The callers that wait until the target has every write made before their request. */
     private final CatchUpRequests catchUpRequests;
 
-    /** The source's databases of which the target may have keys. */
+    /** The source databases whose keys the target may hold. */
     private final Set<Integer> databases = new TreeSet<>();
 
+    /** The round in progress; null between rounds. */
     private @Nullable ScanRound round;
+    /** Whether the current round is needed to catch up, as opposed to merely periodic. */
     private boolean roundWasRequested;
+
     private boolean roundAuditsFeeds;
     private long roundStartNanos;
     private long lastRoundStartNanos;
     /**
-     * The queue numbers dirty keys in sequence. This was the latest number at the end of the first complete round after the latest gap or
-     * flush.
+     * The dirty-key queue's latest sequence number when the first complete round after the latest gap or flush ended. That round removed
+     * the target's stale keys. So a key that is queued later needs a deletion in the target only if this worker has written it.
      */
     private long sequenceAtRoundEnd;
 
@@ -161,13 +170,16 @@ final class KeywiseWorker implements AutoCloseable {
             changeTracker.pingFeeds();
         }
         changeTracker.repairFeeds();
+        // Queue the keys that the final comparison of source and target wants copied again, and force a write even if
+        // they look unchanged.
         for (DatabaseKey key : context.repairRequests().take(partition.selection()::hasSourceSlot, pacer.batchSize())) {
             copier.forceExpiryRewrite(key);
             dirtyKeys.add(key);
         }
         startCatchUpRequests();
         boolean urgent = catchUpRequests.isUrgent();
-        // The round's part of the large-key budget is reserved first, or constantly changing keys would leave it none.
+        // Reads of large keys share a time budget. The round chooses its large keys first, or constantly changing keys
+        // would use up the whole budget.
         BiPredicate<DatabaseKey, Long> roundMayRead =
                 urgent ? (key, bytes) -> true : dirtyKeyCopier.largeKeyAllowance();
         List<DatabaseKey> dueLargeKeys =
@@ -205,6 +217,10 @@ final class KeywiseWorker implements AutoCloseable {
         }
     }
 
+    /**
+     * Refreshes slot ownership, and checks the command statistics for changes that feeds omit. Copies the function libraries if the
+     * statistics show that they may have changed.
+     */
     private void pollSource() throws RetryLaterException, InterruptedException {
         source.refreshSlots();
         if (changeTracker.readCounters()) {
@@ -212,6 +228,7 @@ final class KeywiseWorker implements AutoCloseable {
         }
     }
 
+    /** Starts the new catch-up requests, after making sure that every earlier change is either queued or covered by a requested round. */
     private void startCatchUpRequests() throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Void>> newRequests = catchUpRequests.unstarted();
         if (!newRequests.isEmpty()) {
@@ -280,12 +297,14 @@ final class KeywiseWorker implements AutoCloseable {
         return !roundWasRequested && changeTracker.seesAllChanges();
     }
 
+    /** Queues the keys that the round could not read for a retry, and audits the feeds against the changes that it found. */
     private void handleRoundOutcome(KeyCopier.Outcome outcome) throws RetryLaterException, InterruptedException {
         outcome.unread().forEach(key -> dirtyKeys.postpone(key, null));
         auditFeeds(outcome.changed());
     }
 
     private void beginRound() throws RetryLaterException, InterruptedException {
+        // Disconnect the primaries that no longer own or import any of this worker's slots.
         if (!source.unneeded().isEmpty()) {
             changeTracker.awaitNotifications(); // from the primaries that are about to be disconnected
             pollSource();
@@ -344,6 +363,8 @@ final class KeywiseWorker implements AutoCloseable {
     private void publishProgress() {
         ShardRecord.Phase phaseIfBehind = group.hasBeenLive() ? ShardRecord.Phase.CATCH_UP : ShardRecord.Phase.COPY;
         changeTracker.publishTo(progress);
+        // Without trusted feeds, the target is only as recent as the start of the last finished round, so the lag
+        // counts from then.
         progress.setPhase(
                 rounds.isCaughtUp() ? ShardRecord.Phase.LIVE : phaseIfBehind,
                 changeTracker.areFeedsTrusted() ? null : lastRoundStartNanos);

@@ -54,7 +54,9 @@ final class NodeFeeds implements AutoCloseable {
 
     private final Opener opener;
     private final DirtyKeyQueue dirtyKeys;
+    /** Records flushes and the keys written after them, from which the worker infers which databases were emptied. */
     private final FlushTracker flushes;
+
     private final KeySelection selection;
     private final List<Feed> feeds = new ArrayList<>();
     private volatile boolean reportedKeys;

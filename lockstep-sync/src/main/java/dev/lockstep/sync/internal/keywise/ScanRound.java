@@ -85,6 +85,7 @@ final class ScanRound {
             List<DatabaseKey> batch = take(targetKeys, maxKeys);
             pacer.acquireKeys(batch.size());
             batch.forEach(key -> databases.add(key.database()));
+            // Keep only the keys that EXISTS does not find at the source. The source scan yields the others later.
             return reader.findPossiblyMissing(batch);
         }
         if (sourceKeys.isEmpty() && !sourceScan.isDone()) {
@@ -139,9 +140,11 @@ final class ScanRound {
     }
 
     /**
-     * Whether the round cannot have missed a key that moved from a node not yet scanned to one already scanned.
+     * Whether the round has certainly seen every key. During a slot migration it can miss a key that moves from a node not yet scanned to a
+     * node already scanned.
      *
-     * @param feedsReportMigrations whether feeds report each key that migrates; they may not report a slot that moves atomically
+     * @param feedsReportMigrations whether change notifications report each key that migrates. Even then a change of a slot's owner gives
+     *     false, because an atomic slot migration may cause no notifications
      */
     boolean visitedAllKeys(boolean feedsReportMigrations) throws RetryLaterException, InterruptedException {
         source.refreshSlots();

@@ -23,11 +23,14 @@ import java.util.stream.IntStream;
 
 /**
  * Keeps a key-by-key copy from emptying its target because the source is empty, or has restarted without its data. Each time the copy
- * connects, it checks every primary that is not the same server process as when the copy was last live (caught up and following the
+ * connects, this class checks every primary that is not the same server process as when the copy was last live (caught up and following the
  * source). Confined to one thread.
  *
- * <p>This class counts the target's keys that the source lacks. {@link SourceLossGuard} decides whether they amount to a loss, and records
- * the loss in the target, under the number of a shard's state record.
+ * <p>This class counts the target's keys that the source lacks. If they are more than half, {@code SourceLossGuard} records a <em>loss</em>
+ * in the target and stops the copy, until the user passes {@code --accept-loss}.
+ *
+ * <p>The copy's state in the target consists of numbered records: one per source shard, and one for the copying process itself (the copy
+ * record). A loss is stored under such a number.
  */
 final class SourceDataLossCheck {
 
@@ -59,9 +62,9 @@ final class SourceDataLossCheck {
     }
 
     /**
-     * Must precede the session's first write.
+     * Runs the check. Call it after connecting, before anything is written to the target.
      *
-     * @return whether the copy has been live before
+     * @return whether the copy has been live before; also true if the user has accepted a loss
      * @throws SourceLostDataException if the source has lost its data
      */
     boolean check() throws RetryLaterException, InterruptedException {
@@ -94,7 +97,10 @@ final class SourceDataLossCheck {
         return !lastLivePrimaries.isEmpty();
     }
 
-    /** The primaries when the copy was last live. */
+    /**
+     * Reads from the target which server processes were the primaries when the copy was last live. Ignores the records of other processes
+     * (members) that share the copy.
+     */
     private Set<SourceProcess> primariesWhenLive() throws RetryLaterException, InterruptedException {
         Set<Integer> shardNumbers = new HashSet<>();
         store.readCopyRecord().shards().forEach(record -> shardNumbers.add(record.shardNumber()));
@@ -139,6 +145,7 @@ final class SourceDataLossCheck {
         };
     }
 
+    /** Makes the copy wait and retry if this primary has no keys at all, while the target has keys in its slots. */
     private void requireNotEmpty(Primary primary) throws RetryLaterException, InterruptedException {
         if (context.options().allowsEmptySource) {
             return;

@@ -122,6 +122,7 @@ final class SourcePrimaries implements AutoCloseable {
                 return false;
             }
             InfoText server = connection.call("INFO", "server").info();
+            // NO-TOUCH keeps the copy's reads from affecting eviction, but crashes some server versions.
             if (NoTouch.isSafe(server)) {
                 connection.callOrError("CLIENT", "NO-TOUCH", "ON");
             }
@@ -228,6 +229,7 @@ final class SourcePrimaries implements AutoCloseable {
         }
     }
 
+    /** Makes the topology watcher check the node again, and returns the exception to throw. */
     private RetryLaterException reportFailure(Primary primary, String reason) {
         source.suspect(primary.address(), reason);
         return new RetryLaterException(reason);

@@ -28,6 +28,10 @@ import org.slf4j.LoggerFactory;
 /**
  * Reads values with DUMP, together with their expiry times, from the source primaries that own them. Follows ASK redirects during slot
  * migration. Confined to one thread.
+ *
+ * <p>Each key is normally read in its own transaction: MULTI, PEXPIRETIME, DUMP, an optional summary command, EXEC. A server before Redis
+ * 7.0 ({@code ExpiryQuery.RELATIVE}) gets PTTL and TIME instead of PEXPIRETIME. The <em>summary command</em> (XINFO STREAM or GETRANGE)
+ * fingerprints a stream or HyperLogLog, so that the caller can later detect changes without another DUMP.
  */
 final class ValueReader {
 
@@ -80,14 +84,14 @@ final class ValueReader {
         this.source = source;
     }
 
-    /** About how many bytes each of these values has: 0 if there is none, -1 if the source does not say. */
+    /** Returns the approximate size of each value in bytes: 0 if the key does not exist, -1 if the source does not report the size. */
     long[] readSizes(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
         return executeAtOwners(keys, key -> RespCommand.of(ascii("MEMORY"), ascii("USAGE"), key.bytes())).stream()
                 .mapToLong(size -> size instanceof Reply.Nil ? 0 : size.number(-1))
                 .toArray();
     }
 
-    /** Those of these keys that are streams, as far as the source says. */
+    /** Returns the keys that are streams; none if the source refuses TYPE. */
     List<DatabaseKey> findStreams(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
         if (refusedOptionalCommands.contains("TYPE")) {
             return List.of();
@@ -161,6 +165,7 @@ final class ValueReader {
                 unread.add(key);
             } else {
                 RespCommand summary = summaries.get(key);
+                // The first attempt goes to the owner, without ASKING and with MULTI.
                 attempts.add(new Attempt(
                         key,
                         owner,

@@ -19,6 +19,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * The workers of a key-by-key copy and their shared state, for one session (from connecting until the next failure). Each worker copies its
  * own slots. The first failure of any worker ends the session for all. Thread-safe.
+ *
+ * <p>Each worker begins with a <em>round</em>, a full scan of its keys. The copy is <em>live</em> once all workers have finished that
+ * round.
  */
 final class WorkerGroup {
     /* The first worker runs on the copy's own thread, and every other worker on a new thread. The copy's thread opens the connections of
@@ -26,7 +29,9 @@ final class WorkerGroup {
      * the worker's slots move to such a server. */
 
     private final KeywiseCopier.SharedState shared;
+    /** Writes the copy's progress records to the target. */
     private final KeywiseRecords records;
+
     private final FunctionLibraryCopier functions;
     private final AtomicInteger workersInFirstRound;
     private final Map<CompletableFuture<Void>, Integer> caughtUpWorkersByRequest = new HashMap<>();
@@ -56,10 +61,12 @@ final class WorkerGroup {
     /** Checks that the source has not lost its data, and writes the copy's records. Must precede the session's first write. */
     void prepare(SourcePrimaries source) throws RetryLaterException, InterruptedException {
         CopyContext context = shared.context();
+        // A copy would be in vain while the target is evicting keys.
         evictions.requireEvictionStopped();
         wasLiveBefore = new SourceDataLossCheck(source, target, store, records, shared).check();
         evictions.recordBaseline();
         records.writeInitial(source, target, store);
+        // Delete the partly built large values of an earlier session.
         new ValueWriter(target, context).removeLeftovers(context.selection()::hasSourceSlot);
     }
 
@@ -148,8 +155,8 @@ final class WorkerGroup {
     }
 
     /**
-     * Counts a worker that has caught up, and completes the request once all have. The count starts anew in each session, since the target
-     * may lose data between sessions.
+     * Records that one worker has copied every write made before a caller's catch-up request, and completes the request once all workers
+     * have. The count starts anew in each session, since the target may lose data between sessions.
      */
     void onWorkerCaughtUp(CompletableFuture<Void> request) {
         boolean allCaughtUp;

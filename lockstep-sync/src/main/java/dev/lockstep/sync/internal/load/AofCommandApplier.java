@@ -26,9 +26,11 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends the commands of an AOF file to the target, or to a {@link DryRunSink}. Confined to one thread.
+ * Replays the commands of an AOF file into the target. In a dry run, it passes them to a {@code DryRunSink} for checking instead. Confined
+ * to one thread.
  *
- * <p>All expiry times are replaced by provisional ones far in the future, since the commands originally ran before the keys expired.
+ * <p>A key whose expiry time has passed by now would vanish before its later commands are replayed. So all expiry times are replaced by
+ * <em>provisional</em> times far in the future. The load sets the real times at its end.
  */
 final class AofCommandApplier implements AutoCloseable {
 
@@ -36,17 +38,23 @@ final class AofCommandApplier implements AutoCloseable {
      * and no checkpoints. */
 
     private final TargetNodes primaries;
+    /** Filters and maps a command's keys, and splits the command into steps that either stay within slots or cross them. */
     private final FilePlanner planner;
+
     private final CrossSlotApplier crossSlotApplier;
     private final @Nullable DryRunSink dryRunSink;
     /** Whether a missing key is tolerated, because the target may have evicted it. */
     private final boolean ignoresMissingKeys;
 
     private final Lock tempKeyLock;
+    /** Delays or stops the load before a target node reaches its maxmemory. */
     private final MemoryGuard memoryGuard;
+    /** One pipelining writer per target node. Despite its name, it sends AOF commands too. */
     private final Map<TargetNode, SnapshotWriter> writers = new HashMap<>();
+
     private final Consumer<String> warnings;
     private final Queue<Reply.Failure> failedScripts = new ConcurrentLinkedQueue<>();
+    /** The file position of the current command, for error messages. */
     private long commandOffset;
 
     AofCommandApplier(FilePass.Target target, FilePlanner planner) {
@@ -157,6 +165,8 @@ final class AofCommandApplier implements AutoCloseable {
         SnapshotWriter writer = writer(slot);
         TargetNode primary = primaries.nodeOf(slot);
         if (memoryGuard.appliesTo(primary)) {
+            // Charge the command's own size, and then what it allocates beyond that, as COPY or SETRANGE do. The guard
+            // runs the callback before it measures the node's memory.
             memoryGuard.admitCommand(primary, args, () -> writer.flushAndAwait(commandOffset));
             memoryGuard.admitGrowth(primary, database, args, () -> writer.flushAndAwait(commandOffset));
         }

@@ -58,9 +58,13 @@ final class FilePass {
     static final class TempKeysNeededException extends RuntimeException {}
 
     private final Target target;
+    /** Gives keys and hash fields provisional expiry times far in the future, so that they do not expire during the replay. */
     private final LoadExpiries expiries;
+
     private final ProgressSink progress;
+    /** Finds the standard name of a command that the files have under a {@code rename-command} name, by querying the target. */
     private final CommandResolver resolver;
+
     private final FunctionLibraryTracker libraries = new FunctionLibraryTracker();
     /** The target's names for commands renamed by {@code rename-command}, keyed by standard name. */
     private final Map<String, byte[]> targetCommandNames = new HashMap<>();
@@ -81,6 +85,7 @@ final class FilePass {
      * @throws OperatorNeededException with the file and position of data that cannot be loaded
      */
     Map<String, byte[]> run(VerifiedServerData server) throws RetryLaterException, InterruptedException {
+        // The "secret names" are the names that the source assigned with rename-command.
         targetCommandNames.putAll(resolver.findSharedRenames(server.server().secretNames()));
         for (VerifiedFile file : server.files()) {
             if (file.hasSnapshot()) {
@@ -129,6 +134,7 @@ final class FilePass {
         expiries.recordFieldTimes(planner.wroteProvisionalFieldTimes());
     }
 
+    /** Applies the command at this index of a unit (a single command or a transaction). */
     private void applyCommand(
             ReplicationUnit unit, int index, AofCommandApplier applier, OpaqueCommandForwarder forwarder)
             throws RetryLaterException, InterruptedException {
@@ -179,6 +185,8 @@ final class FilePass {
             applier.flushAndAwait();
             new StagedKeys(target.primaries(), selection.mapping().staging(), progress).swapDatabases(first, second);
         } else {
+            // Check the permissions that the emulation needs. After a swap, the memory estimate can no longer track
+            // individual keys.
             dryRun.requireKeyCommands("RENAME KEY", "MOVE 1");
             dryRun.memory().forgetAll();
         }
@@ -223,6 +231,7 @@ final class FilePass {
             if (dryRun != null) {
                 copier.enableDryRun(dryRun);
             }
+            // Start at the beginning of the snapshot (position 0).
             copier.run(0, this);
             if (dryRun != null) {
                 dryRun.memory().addSourceUsedBytes(copier.facts().number("used-mem", 0));

@@ -37,7 +37,9 @@ public final class FilePlanner {
     private final AllowedLosses losses;
     private final KeySelection selection;
     private final LongSupplier wallClockMillis;
+    /** Drops the keys that are not selected, adapts a command to the target's version, and groups the result by slot. */
     private final ApplyPlanner planner;
+
     private final Map<ReplicatedCommand, ApplyPlanner> plannersForRenamed = new EnumMap<>(ReplicatedCommand.class);
     private final ProvisionalTimes keyTimes;
     private final ProvisionalTimes fieldTimes;
@@ -97,10 +99,15 @@ public final class FilePlanner {
         }
     }
 
-    /** @param isRenamed whether the target knows the command under another name */
+    /**
+     * Plans one command of a unit, after mapping its database and key names to those of the target.
+     *
+     * @param isRenamed whether the target knows the command under another name ({@code rename-command})
+     */
     ApplyPlan plan(ReplicationUnit unit, int index, boolean isRenamed)
             throws RetryLaterException, InterruptedException {
         ReplicatedCommand renamed = isRenamed ? ReplicatedCommand.of(unit.command(index)) : null;
+        // The lambda is the handler for unknown commands, and handles none.
         return (renamed == null ? planner : plannersForRenamed.computeIfAbsent(renamed, this::plannerSupporting))
                 .plan(UnitMapping.map(unit.withOnlyCommand(index), selection), (database, command) -> false);
     }
@@ -125,7 +132,8 @@ public final class FilePlanner {
         if (command != ReplicatedCommand.RESTORE) {
             return rewritten;
         }
-        // A RESTORE payload may contain expiry times of hash fields, which must become provisional too.
+        // A RESTORE payload (argument 3) may contain expiry times of hash fields. FieldGrace makes them provisional
+        // too, and returns the same array if nothing changes.
         byte[] payload = args.bytes(3);
         byte[] rewrittenPayload = FieldGrace.apply(payload, format, fieldTimes);
         wroteProvisionalFieldTimes |= rewrittenPayload != payload;

@@ -67,7 +67,7 @@ public final class FolderChecker {
                 latest.filter(this::isLoadable).map(RestorePoint::time));
     }
 
-    /** What a restore would choose; empty if it would refuse. */
+    /** Returns the point in time that a restore without salvage would choose; empty if the restore would refuse the backup. */
     private Optional<RestorePoint> findLatestRestorePoint(BackupFolder backup) {
         try {
             RestorePoint latest = new MomentSelector(backup, false).latestForCheck();
@@ -83,6 +83,7 @@ public final class FolderChecker {
                 .noneMatch(shard -> unloadable.contains(shard.files().name()));
     }
 
+    /** Checks one server's files in two passes: first that they are intact, and then that a load would accept their content. */
     private void checkFiles(ServerFiles server) throws InterruptedException {
         try (VerifiedServerData data = new VerifiedServerData(server)) {
             data.verify(reporter::advance);

@@ -95,7 +95,8 @@ final class FunctionLibraryLoader {
             librariesToLoad = librariesByServer.get(0);
             error = null;
         }
-        // What remains are the libraries that only the target has.
+        // Keep only the libraries that the files lack. Then decide: an error is fatal unless there is nothing to load.
+        // Without an error, FUNCTION RESTORE is needed only if it adds or removes a library.
         targetLibraries.keySet().removeAll(librariesToLoad.keySet());
         if (error != null && librariesToLoad.isEmpty()) {
             warn("The target keeps its function libraries " + targetLibraries.keySet()
@@ -153,7 +154,9 @@ final class FunctionLibraryLoader {
         return codes;
     }
 
-    /** Why a primary cannot hold these libraries together; null if all can. */
+    /**
+     * Dry-runs FUNCTION RESTORE of the kept and the added libraries together on each primary. Returns the first permanent error, or null.
+     */
     private @Nullable String findRestoreError(
             TargetNodes primaries, Map<String, byte[]> kept, Map<String, byte[]> added)
             throws RetryLaterException, InterruptedException {

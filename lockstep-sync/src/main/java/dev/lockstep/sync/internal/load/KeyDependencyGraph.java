@@ -11,8 +11,11 @@ import java.util.Set;
 import java.util.function.ToIntFunction;
 
 /**
- * Records which keys an AOF derives from which others, as by RENAME or ZUNIONSTORE. A load that replays only some keys must replay their
- * inputs too, and in the same pass. So connected keys get the same <em>rank</em>, the number that selects a key's pass. Not thread-safe.
+ * Records which keys an AOF derives from which others. For example, after {@code RENAME a b}, restoring {@code b} requires replaying the
+ * commands on {@code a} too. Not thread-safe.
+ *
+ * <p>A load may replay only some keys, and may spread them over several passes through the files to save memory. A key's <em>rank</em> is
+ * the number that selects its pass. A key must be replayed in the same pass as its inputs, so this class gives them the same rank.
  */
 final class KeyDependencyGraph {
     /* The graph has a memory limit. Once it is reached, both keys of each further dependency get rank 0, so they are always replayed. Keys
@@ -99,7 +102,11 @@ final class KeyDependencyGraph {
         return key.hashCode() & (OVERFLOW_BITS - 1);
     }
 
-    /** Gives each key that is replayed, and all its inputs, the lowest rank among them. Call it after the last {@link #addDependency}. */
+    /**
+     * Gives each replayed key and all its inputs the lowest rank among them. Call it after the last {@code addDependency}.
+     *
+     * @param ownRank the rank that a key would have without dependencies; {@code SKIPPED} if the key itself is not wanted
+     */
     void assignRanks(ToIntFunction<DatabaseKey> ownRank) {
         ArrayDeque<Node> pending = new ArrayDeque<>();
         nodes.forEach((key, node) -> {

@@ -16,14 +16,15 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
 /**
- * For a load from several servers' files, determines which server holds each key at the end. Confined to one thread.
+ * For a load from several servers' RDB and AOF files, determines which server holds each key at the end of the files. Confined to one
+ * thread.
  *
- * <p>A key that migrated between shards is in the files of both, and the first one deletes it. Nor may one server's {@code FLUSHALL} remove
- * another's keys. So each server's commands skip the keys that another server holds.
+ * <p>If a key migrated from shard A to shard B, A's AOF deletes it and B's creates it. Replaying A after B would lose the key. Likewise,
+ * A's {@code FLUSHALL} must not remove B's keys. So the replay of each server skips the keys that another server holds.
  */
 final class KeyOwners {
 
-    /** Each key is in two sets, one of which may be growing. */
+    /** The heap per key. Each key is in its server's set and in {@code allKeys}, and one of the sets may be in the middle of a resize. */
     private static final int BYTES_PER_KEY = 128;
 
     private final CopyContext context;
@@ -46,6 +47,7 @@ final class KeyOwners {
                             + " key that two of them hold needs a heap of " + (((keyCount * BYTES_PER_KEY) >> 20) + 1)
                             + " MB. Give Java that much with -Xmx");
         }
+        // Read the servers' files in parallel. The resolver queries the target about renamed and module commands.
         Map<VerifiedServerData, ServerKeys> scanned = new ConcurrentHashMap<>();
         files.newRunner(Runtime.getRuntime().maxMemory() - keyCount * BYTES_PER_KEY)
                 .run(servers, primaries, context, progress, (assigned, nodes, sink) -> {
@@ -60,6 +62,7 @@ final class KeyOwners {
             ServerKeys serverKeys = Objects.requireNonNull(scanned.get(server));
             boolean hasDuplicates = false;
             for (KeyHashSet database : serverKeys.byDatabase.values()) {
+                // addAll returns false if a key was already in the set.
                 hasDuplicates |= !allKeys.addAll(database);
             }
             if (hasDuplicates) {

@@ -36,7 +36,9 @@ final class LoadExpiries {
 
     private final LongSupplier wallClockMillis;
     private final OptionalLong asOfMillis;
+    /** A reversible mapping from real to provisional expiry times. Hash fields have their own mapping. */
     private final ProvisionalTimes keyTimes = ProvisionalTimes.ofKeys();
+
     private final ProvisionalTimes fieldTimes = ProvisionalTimes.ofFields();
 
     private volatile boolean hasProvisionalFieldTimes;
@@ -78,7 +80,7 @@ final class LoadExpiries {
         expiredCount.reset();
     }
 
-    /** The time that is written for a key of a snapshot. */
+    /** Returns the expiry time to write to the target for a key of a snapshot. */
     long mapSnapshotExpiry(long expireAtMillis) {
         return provisional ? keyTimes.provisionalMillis(expireAtMillis) : countIfExpired(expireAtMillis);
     }
@@ -88,10 +90,10 @@ final class LoadExpiries {
     }
 
     /**
-     * Returns the real time for a provisional one, or -1 if the time must stay as it is.
+     * Converts a provisional time to the real time. Returns -1 if the time must stay as it is.
      *
-     * @param finalized the finished keys and fields whose real time happens to lie in the provisional range. A scan may return them twice,
-     *     and they must not be converted again
+     * @param finalized the keys and fields that are already converted, but whose real time is so late that it looks provisional. A scan may
+     *     return a key twice, and this set prevents a second conversion
      */
     private long realExpiryMillis(
             KeyHashSet finalized, ProvisionalTimes times, int database, byte[] name, long timeMillis) {
@@ -119,7 +121,7 @@ final class LoadExpiries {
         }
     }
 
-    /** How many keys had expired when they got their times. */
+    /** The number of keys whose real expiry time had already passed when it was written. */
     long expiredCount() {
         return expiredCount.sum();
     }

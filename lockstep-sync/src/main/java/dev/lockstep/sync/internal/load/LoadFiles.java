@@ -41,7 +41,10 @@ final class LoadFiles implements AutoCloseable {
         servers.forEach(server -> server.warnings().forEach(reporter::warn));
     }
 
-    /** Command sizes are not known yet, so only the thread that holds the lock may buffer one beyond the threshold. */
+    /**
+     * Verifies one server's files. Several threads that each buffer a huge command could exhaust the heap. So a thread takes the lock when
+     * a command exceeds the threshold, and holds it until this server is done.
+     */
     private static void verifyServer(
             VerifiedServerData server, VerifiedServerData.Progress progress, Lock largeCommandLock, long thresholdBytes)
             throws InterruptedException {
@@ -93,7 +96,7 @@ final class LoadFiles implements AutoCloseable {
         }
     }
 
-    /** As many threads as can hold the largest commands of the files in a heap of this size. */
+    /** Returns a runner whose threads can each buffer the files' largest command within a heap of this size. */
     ParallelRunner newRunner(long heapBytes) {
         return ParallelRunner.forHeap(
                 heapBytes,

@@ -25,8 +25,17 @@ import java.lang.ref.Reference;
 import java.time.Duration;
 
 /**
- * Runs one load of RDB and AOF files: verifies the files, acquires the lease that keeps other loads and copies out of the target, does a
- * dry run, and loads, with retries. Single use. Confined to one thread.
+ * Runs one load of RDB and AOF files into a target: verifies the files, acquires the lease, does a dry run, and loads, with retries. Single
+ * use. Confined to one thread.
+ *
+ * <p>Besides the data, a load writes four kinds of keys for its own use:
+ *
+ * <ul>
+ *   <li>The <em>lease</em>: an expiring lock that keeps other loads and copies (sync jobs) out of the target.
+ *   <li>The <em>unfinished marker</em>: it exists while the data is incomplete, so that a later load can detect that.
+ *   <li><em>Temporary keys</em>, in which values are built before a rename. After a failure they are called <em>leftovers</em>.
+ *   <li>The <em>WAIT markers</em> of {@code ReplicaWait}: one dummy key per primary, so that WAIT has a write to wait for.
+ * </ul>
  */
 public final class LoadRun {
     /* A failover may lose the target's last writes, and no AOF command may run twice. So a retry does not resume: it removes the loaded
@@ -87,7 +96,10 @@ public final class LoadRun {
             throws InterruptedException {
         CopyContext context =
                 new CopyContext(target, "files", options, reporter::warn, System::nanoTime, System::currentTimeMillis);
+        // Permits are extra keys by which a copy blocks late writes of its lost connections. A load cannot use them,
+        // because it counts the target's keys and swaps databases outside of transactions.
         context.fence().disablePermits();
+        // With --existing keep, this reports the keys that are not loaded because the target already has them.
         KeptKeyReporter keptKeys = new KeptKeyReporter(reporter.listener());
         TargetLoader loader = new TargetLoader(context, files, loadOptions, keptKeys);
         try (LeaseKeeper leaseKeeper = acquireLease(loader, context, writesData)) {
@@ -156,13 +168,18 @@ public final class LoadRun {
                 }
             }
             try (TargetNodes primaries = TargetNodes.openWithoutLease(context)) {
+                // Delete only while no other process holds the lease. recordsConnection() leads to the owner of slot
+                // 0, which stores the lease.
                 context.lease().awaitNoOwner(primaries.recordsConnection());
                 loader.removeLeftovers(primaries, bytes -> context.lease().awaitNoOwner(primaries.recordsConnection()));
             }
         }
     }
 
-    /** The keys of an unfinished load are of no use, and would leave the target nearly full. */
+    /**
+     * Deletes the loaded keys after the target has run out of memory. The partial data is of no use, and would leave the target nearly
+     * full.
+     */
     private static void removeLoaded(TargetLoader loader, UnfinishedLoadMarker unfinishedMarker, CopyContext context)
             throws RetryLaterException, InterruptedException {
         try (TargetNodes primaries = context.connect()) {
@@ -175,7 +192,7 @@ public final class LoadRun {
         return options.existing == Existing.KEEP ? PARTIAL_KEEP_ADVICE : PARTIAL_LOAD_ADVICE;
     }
 
-    /** Removes the keys that a failed load has written for itself. */
+    /** Removes the WAIT markers and temporary keys after a failed load. Only warns if that fails too. */
     private void removeTemporaryKeys(TargetLoader loader, CopyContext context) {
         try (TargetNodes primaries = context.connect()) {
             ReplicaWait.removeMarkers(primaries);
@@ -190,7 +207,12 @@ public final class LoadRun {
                 "The target may keep keys that begin with lockstep:. The same command removes them when it runs again");
     }
 
-    /** Checks that the target can take the files. Returns the number of keys in the target, without the load's metadata keys. */
+    /**
+     * Checks that the target can take the files. It changes no user data, but before a real load with {@code --existing keep} it deletes
+     * the leftovers of an earlier load.
+     *
+     * @return the number of keys in the target, without the lease and the unfinished marker
+     */
     private long dryRun(
             TargetLoader loader,
             TargetNodes primaries,
@@ -199,13 +221,17 @@ public final class LoadRun {
             LeaseKeeper leaseKeeper,
             boolean writesData)
             throws RetryLaterException, InterruptedException {
+        // Throws if the target's registry of copies lists one that conflicts with this load.
         context.lease().registry().register(primaries.recordsConnection());
         if (options.existing == Existing.FAIL) {
-            // The arguments are fragments of the error message.
+            // Throws if the target has any selected key. The arguments go into the error message: "the files have not
+            // [brought them]", and further advice.
             new ExistingKeys(primaries, context)
                     .requireNone("the files have not", ". --existing keep adds only the keys that are missing");
         }
         if (options.existing == Existing.KEEP) {
+            // KEEP would preserve the partial data of an earlier unfinished load, so this throws or warns if there was
+            // one.
             unfinishedMarker.checkForKeep();
         }
         reporter.beginPhase(LoadListener.Phase.CHECK, loader.files().totalBytes());
@@ -314,7 +340,11 @@ public final class LoadRun {
         return connect(context);
     }
 
-    /** Connects, and proves by a write that changes nothing that the primaries take writes. */
+    /**
+     * Connects, and verifies that every primary accepts writes. Deleting the WAIT markers serves as the harmless test write.
+     *
+     * @param requireStableSlots whether to fail while a slot is migrating or importing
+     */
     private static TargetNodes connectWritable(CopyContext context, boolean requireStableSlots)
             throws RetryLaterException, InterruptedException {
         TargetNodes primaries = context.connect();
@@ -351,7 +381,7 @@ public final class LoadRun {
         primaries.throwIfFailed();
     }
 
-    /** Removes the load's metadata keys, and returns how many keys remain in the target. */
+    /** Deletes the WAIT markers and the lease, and returns how many keys remain in the target. */
     private static long releaseAndCountKeys(TargetNodes primaries, LeaseKeeper leaseKeeper)
             throws RetryLaterException, InterruptedException {
         ReplicaWait.removeMarkers(primaries);

@@ -36,11 +36,15 @@ import org.jspecify.annotations.Nullable;
  * absent from the target, plus the keys from which those were derived. Thread-safe after {@link #readTarget}.
  */
 final class MissingKeys {
-    /* readFiles() first adds every key that the files leave behind to "missing" or "expired". readTarget() then removes the keys that the
-     * target has.
+    /* readFiles() first adds every key that exists at the end of the files to "missing" or "expired". readTarget() then removes the keys
+     * that the target has.
      *
-     * In these sets, a key's database number is replaced by its generation, a number that follows the database's content through flushes
-     * and SWAPDB. The sets are bounded by the heap. A key that does not fit is replayed, and dropped afterwards if the target has it.
+     * In these sets, a key's database number is replaced by a generation (by generations.identify). A generation numbers the content of a
+     * database: a flush starts a new generation, and SWAPDB exchanges two. So flushed keys need not be removed from the sets; their
+     * generation is just not among the final ones.
+     *
+     * The sets are bounded by the heap, so for some keys neither contains() nor isKnownAbsent() is true. Such a key is replayed, and
+     * dropped afterwards if the target has it.
      *
      * To save target memory, a load can be split into rounds (passes over the files). Each replayed key has a rank, a hash bucket that
      * selects its round. All other keys have the rank SKIPPED. */
@@ -62,11 +66,16 @@ final class MissingKeys {
     private final KeyHashSet missing;
     private final KeyHashSet expired;
 
-    /** Keys written after they got an expiry time that has now passed. They keep that time, unless they were emptied and recreated. */
+    /**
+     * Keys that were modified after they got an expiry time that has now passed. They are replayed, and will then expire, unless they were
+     * emptied and recreated without that time.
+     */
     private final KeyHashSet probablyExpired;
 
+    /** Which keys are derived from which, as by RENAME. It gives a replayed key and its inputs the same rank. */
     private final KeyDependencyGraph dependencies =
             new KeyDependencyGraph(Runtime.getRuntime().maxMemory() / 8);
+
     private final Map<VerifiedServerData, Source> sources = new HashMap<>();
     private final AtomicInteger generationCounter = new AtomicInteger();
     private final Set<Integer> finalGenerations = new HashSet<>();
@@ -120,7 +129,7 @@ final class MissingKeys {
                 || patternSorts.stream().anyMatch(key -> rankOf(key) != SKIPPED);
         for (DatabaseKey key : dependencies.keys()) {
             if (rankOf(key) != SKIPPED) {
-                setExpired(key, false); // the replay counts it
+                setExpired(key, false); // the replay will count it as expired, so do not count it twice
             }
         }
     }
@@ -136,6 +145,7 @@ final class MissingKeys {
         return inFiles;
     }
 
+    /** Returns the entries (generation and source name) under which the sets may hold this target key. */
     private List<DatabaseKey> generationKeysOf(DatabaseKey targetKey) {
         List<DatabaseKey> keys = new ArrayList<>(1);
         if (!selection.selects(targetKey.database(), targetKey.bytes())) {
@@ -203,7 +213,8 @@ final class MissingKeys {
         if (!finalGenerations.contains(key.database()) || missing.isKnownAbsent(key.database(), key.name())) {
             return SKIPPED;
         }
-        // Two servers' versions of a key must meet in one round, in which the slot's owner wins.
+        // Several servers may have a version of a key in a shared slot. All versions go into the first round, where
+        // the version of the slot's owner wins.
         return !sharedSlots.isEmpty() && sharedSlots.get(KeySlot.of(key.name()))
                 ? 0
                 : ValueSize.hashOf(key.name()) & (RANK_COUNT - 1);
@@ -253,6 +264,7 @@ final class MissingKeys {
         }
 
         private void update(DatabaseKey sourceKey, State state) {
+            // Ignore keys that are not selected, and the temporary keys of an earlier load.
             if (!serverSelection.selectsSourceKey(sourceKey) || Staging.kindOf(sourceKey.bytes()) != null) {
                 return;
             }
@@ -272,6 +284,8 @@ final class MissingKeys {
 
         @Override
         public void onUnknownCommand(int database, RespCommand args) throws RetryLaterException, InterruptedException {
+            // The effect of a module command is unknown, so assume that it writes all its keys, and that they depend
+            // on each other.
             List<DatabaseKey> keys = resolver.keysOf(args).stream()
                     .map(name -> DatabaseKey.of(database, name))
                     .toList();
@@ -288,6 +302,7 @@ final class MissingKeys {
                 default -> false;
             };
             if (setsExpiry) {
+                // The canonical form of a command has an absolute expiry time.
                 RespCommand canonical = CanonicalForm.of(command, args, database, expiredBeforeMillis);
                 onWrite(
                         DatabaseKey.of(database, args.bytes(1)),
@@ -296,8 +311,9 @@ final class MissingKeys {
             }
             KeyChangeVisitor.super.onKnownCommand(command, database, args);
             int[] keyIndexes = command.keyPositions().indexesIn(args);
-            // Record which keys the output is derived from. If the command also changes its inputs, as RENAME does,
-            // the dependency goes both ways.
+            // Record which keys the output is derived from, unless the command treats its keys independently, as MSET
+            // does. COMPUTED (ZUNIONSTORE) and DUPLICATED (COPY) only read their inputs. Other commands, such as
+            // RENAME, change them too, so the dependency goes both ways.
             if (command == ReplicatedCommand.MOVE
                     || (keyIndexes.length > 1 && command.crossSlotRule() != CrossSlotRule.INDEPENDENT)) {
                 DatabaseKey output = ReplayFilter.outputOf(command, database, args);

@@ -44,7 +44,9 @@ final class OfflineCheck {
     private final Map<RdbFormat, FilePlanner> planners = new HashMap<>();
     private final Map<String, byte[]> scriptsBySha = new HashMap<>();
     private final FunctionLibraryTracker libraries = new FunctionLibraryTracker();
+    /** The mapping to the far-future expiry times that a load writes at first. The planner needs one for keys and one for hash fields. */
     private final ProvisionalTimes keyTimes = ProvisionalTimes.ofKeys();
+
     private final ProvisionalTimes fieldTimes = ProvisionalTimes.ofFields();
 
     /** @param warnings receives a message for data that only some targets support */
@@ -52,7 +54,7 @@ final class OfflineCheck {
         this.warnings = warnings;
     }
 
-    /** Why a load into any target would refuse these files, which have been read; null if it would not. */
+    /** Returns the error with which a load of these verified files would fail on every target; null if there is none. */
     @Nullable
     String findLoadError(VerifiedServerData server, ProgressSink progress) throws InterruptedException {
         try {
@@ -84,6 +86,11 @@ final class OfflineCheck {
         }
     }
 
+    /**
+     * Checks one command of a unit (a single command or a transaction). An unknown command only causes a warning. Scripts are remembered,
+     * so that an EVALSHA without its script is detected. FUNCTION commands are simulated, and commands that read Lockstep's own temporary
+     * keys are skipped. Any other command is planned as a load would plan it, which throws if it cannot be replayed.
+     */
     private void checkCommand(ReplicationUnit unit, int index) throws RetryLaterException, InterruptedException {
         RespCommand args = unit.command(index);
         ReplicatedCommand command = ReplicatedCommand.of(args);

@@ -67,6 +67,7 @@ final class OpaqueCommandForwarder {
      */
     boolean tryForward(ReplicationUnit unit, int index) throws RetryLaterException, InterruptedException {
         RespCommand args = unit.command(index);
+        // Null for a command that Lockstep does not know, which is treated as a module command.
         ReplicatedCommand command = ReplicatedCommand.of(args);
         if (command == ReplicatedCommand.SCRIPT_LOAD) {
             storeScript(scriptsBySha, args.bytes(2));
@@ -85,6 +86,7 @@ final class OpaqueCommandForwarder {
 
     private void forwardModuleCommand(ReplicationUnit unit, int database, RespCommand args)
             throws RetryLaterException, InterruptedException {
+        // Commands of the search module that change no key, such as index definitions, are skipped with a warning.
         String searchCommand = SearchCommands.clientCommandName(args);
         if (searchCommand != null) {
             context.warnings().accept(SearchCommands.skippedWarning(searchCommand));
@@ -97,7 +99,10 @@ final class OpaqueCommandForwarder {
         }
     }
 
-    /** The same command with the temporary names under which the load builds its keys, if any. */
+    /**
+     * Returns the command with its keys replaced by their staged names: the temporary names under which a load may build keys before it
+     * renames them.
+     */
     private RespCommand withStagedNames(RespCommand args, List<byte[]> keys) {
         if (areNamesUnchanged(keys)) {
             return args;
@@ -140,7 +145,10 @@ final class OpaqueCommandForwarder {
         return keys;
     }
 
-    /** The slot of the target for a command with these keys; -1 if none of them is loaded. */
+    /**
+     * Returns the target slot for a command with these keys, or -1 to skip the command because the user has selected none of them. Throws
+     * if the command would have to be split or rewritten, which is impossible without knowing its effect.
+     */
     private int targetSlot(int database, RespCommand args, List<byte[]> keys) {
         List<DatabaseKey> databaseKeys =
                 keys.stream().map(key -> DatabaseKey.of(database, key)).toList();

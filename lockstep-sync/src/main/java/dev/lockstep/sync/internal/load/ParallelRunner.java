@@ -25,14 +25,14 @@ final class ParallelRunner {
 
     private static final long HEAP_BYTES_PER_THREAD = 32 << 20;
 
-    /** A command takes up to five times its size, and half of the heap is left to the rest. */
+    /** A command needs up to five times its size in heap, and commands may use only half of the heap. */
     private static final int HEAP_PER_COMMAND_BYTE = 10;
 
     private static final long POLL_MILLIS = 20;
 
     /** The work of one thread. */
     interface Job<T> {
-        /** @param items yields those that no other thread has taken */
+        /** @param items yields the items that no other thread has taken */
         void run(Iterable<T> items, ProgressSink progress) throws RetryLaterException, InterruptedException;
     }
 
@@ -64,7 +64,11 @@ final class ParallelRunner {
         return Math.max(1, Math.min(maxThreads, itemCount));
     }
 
-    /** @param primaries the caller's, which the job gets if there is only one thread */
+    /**
+     * Runs a job that needs connections to the target. Each thread opens its own.
+     *
+     * @param primaries the caller's connections, which are used instead if the job runs on the calling thread
+     */
     <T> void run(List<T> items, TargetNodes primaries, CopyContext context, ProgressSink progress, TargetJob<T> job)
             throws RetryLaterException, InterruptedException {
         if (!isParallelFor(items.size())) {
@@ -166,7 +170,7 @@ final class ParallelRunner {
             }
         }
 
-        /** No thread may still write when the caller cleans up. */
+        /** Stops the threads and waits for them, so that none is still writing when the caller cleans up. */
         void stop() {
             stopped = true;
             remaining.clear();

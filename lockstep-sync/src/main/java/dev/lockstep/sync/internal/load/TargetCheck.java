@@ -34,7 +34,12 @@ final class TargetCheck implements DryRunSink {
     private final TargetNodes primaries;
     private final CopyContext context;
 
+    /**
+     * Collects the required commands, and tests in batches that the target permits them, without running them. {@code verifyPending} tests
+     * the last batch.
+     */
     private final TargetPermissionProbe permissions;
+
     private final TargetSizeLimits sizeLimits;
     private final MemoryEstimator memory;
     private final CommandResolver resolver;
@@ -65,6 +70,10 @@ final class TargetCheck implements DryRunSink {
         memory.addValue(slot, database, name, value, expireAtMillis);
     }
 
+    /**
+     * Checks the permissions, argument sizes and expiry time of a command that the load would send. The other callbacks reuse this method
+     * for AOF commands, with a {@code payloadBytes} of 0.
+     */
     @Override
     public void onSnapshotCommand(int slot, int database, RespCommand args, long payloadBytes)
             throws RetryLaterException, InterruptedException {
@@ -98,14 +107,17 @@ final class TargetCheck implements DryRunSink {
         }
     }
 
+    /** Checks a command that spans several slots of the target, so that the load must emulate it with other commands. */
     @Override
     public void onCrossSlotCommand(int database, CommandEffect.CrossSlot effect)
             throws RetryLaterException, InterruptedException {
         memory.addCrossSlotCommand(database, effect);
+        // The command may change any string, so the string lengths tracked for the size limit are no longer valid.
         sizeLimits.clearTrackedStrings();
         CommandEffect.KeyedCommand keyed = effect.keyedCommand();
-        // Require the commands that emulate the effect: a scan for a command without keys, peek, add and remove for
-        // the transfer of an element, and otherwise DUMP and RESTORE.
+        // Require the commands of the emulation. A command without keys, such as FLUSHDB, needs a scan. A transfer,
+        // such as LMOVE, reads, adds and removes an element. Anything else moves whole values by DUMP and RESTORE; a
+        // computation, such as ZUNIONSTORE, then runs in one slot.
         if (keyed == null) {
             requireScanAndUnlink();
         } else if (effect instanceof CommandEffect.Transfer transfer) {
@@ -148,7 +160,10 @@ final class TargetCheck implements DryRunSink {
         sizeLimits.clearTrackedStrings();
     }
 
-    /** Probes the remaining commands, and merges the findings into the check that will {@link #finish}. Any thread may call this. */
+    /**
+     * In a parallel dry run, each thread has its own check. This tests the thread's pending commands, and merges its results into the
+     * overall check, on which {@code finish} is called later. Any thread may call this.
+     */
     void mergeInto(TargetCheck overall) throws RetryLaterException, InterruptedException {
         permissions.verifyPending();
         synchronized (overall) {
@@ -227,7 +242,7 @@ final class TargetCheck implements DryRunSink {
         return loadsAnyKey;
     }
 
-    /** Whether the user may build a collection by commands. Call it after {@link #finish}. */
+    /** Whether the ACL user may build a large collection piece by piece, instead of with one RESTORE. Call it after {@code finish}. */
     boolean canBuildCollections() throws RetryLaterException, InterruptedException {
         for (String template : List.of(
                 "HSET KEY f v",

@@ -34,11 +34,14 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Loads the verified RDB and AOF files of one or more servers into a target, in parallel where that gives the same result. Confined to one
- * thread.
+ * Loads the verified RDB and AOF files of one or more servers into a target, in parallel where that gives the same result. Call
+ * {@code check} once, and then {@code load} for each attempt. Confined to one thread.
  *
- * <p>Keys that must not overwrite others are <em>staged</em>: built under temporary names and then renamed. With {@code --existing keep}, a
- * load may run in several <em>rounds</em>, each replaying a part of the missing keys, to fit into the target's memory.
+ * <p>Keys that must not overwrite others are <em>staged</em>: built under temporary names and then renamed. That applies to the keys of a
+ * <em>shared slot</em>, in which several source shards have keys because it was migrating.
+ *
+ * <p>With {@code --existing keep}, which adds only the keys that the target lacks, all keys are staged, and then <em>published</em> with
+ * RENAMENX. To fit into the target's memory, such a load may run in several <em>rounds</em>, each replaying a part of the missing keys.
  */
 final class TargetLoader {
 
@@ -57,10 +60,15 @@ final class TargetLoader {
     private final Map<VerifiedServerData, KeySelection> selections = new HashMap<>();
     private final LoadExpiries expiries;
     private final FunctionLibraryLoader libraries;
+    /** Held while a thread uses a temporary key whose name other threads may need too. */
     private final Lock tempKeyLock = new ReentrantLock();
+
     private final ParallelRunner runner;
+    /** Reports the keys that are not loaded because the target already has them. */
     private final KeptKeyReporter keptKeys;
+    /** Detects that another client has flushed the target during the load. */
     private final FlushDetector flushDetector;
+
     private boolean serversMayWriteSameKey;
     private MemoryPlan memoryPlan = MemoryPlan.UNLIMITED;
     private Staging staging = Staging.NONE;
@@ -106,6 +114,8 @@ final class TargetLoader {
         try {
             dryRun(primaries, progress);
         } catch (FilePass.TempKeysNeededException e) {
+            // The files' server was the target of a sync, and their commands read its temporary keys, which a load
+            // normally skips. Repeat the dry run with those keys included.
             staging = staging.withTempKeys();
             dryRun(primaries, bytes -> progress.advance(0));
         }
@@ -120,6 +130,7 @@ final class TargetLoader {
                 .mapToLong(server -> server.number("server_time_usec") / 1000)
                 .min()
                 .orElse(0);
+        // With an "as of" time, keys get back the TTL that they had then, so none is skipped as expired (0).
         MissingKeys result = new MissingKeys(
                 context, staging.sharedSlots(), loadOptions.asOfMillis().isPresent() ? 0 : targetNowMillis);
         CommandResolver resolver = new CommandResolver(primaries.recordsConnection());
@@ -153,7 +164,8 @@ final class TargetLoader {
             }
         }
         KeyOwners owners = new KeyOwners(context);
-        // If slots do not separate the servers' keys, the files are scanned to find which server holds each key.
+        // If slots do not separate the servers' keys, the files are scanned to find which server holds each key. The
+        // shards of one backup (a single source) need no scan: staging resolves their shared slots.
         boolean mayOverlap =
                 servers.size() > 1 && !(allSlotsKnown && (sharedSlots.isEmpty() || loadOptions.isSingleSource()));
         if (mayOverlap) {
@@ -173,6 +185,7 @@ final class TargetLoader {
         return mayOverlap ? new BitSet() : sharedSlots;
     }
 
+    /** Splits the servers into groups that write disjoint keys, and so can be loaded in parallel. */
     private List<List<VerifiedServerData>> groups() {
         if (serversMayWriteSameKey || staging.includesTempKeys()) {
             return List.of(servers);
@@ -292,6 +305,7 @@ final class TargetLoader {
             expiredInFinishedRounds = 0;
         }
         libraries.load(primaries);
+        // The guard stops the load before a primary reaches its maxmemory.
         MemoryGuard guard = new MemoryGuard(memoryPlan, primaries, context);
         ProgressSink divided = progress.dividedBy(memoryPlan.rounds());
         ProgressSink roundProgress = bytes -> {
@@ -344,6 +358,8 @@ final class TargetLoader {
         for (VerifiedServerData server : group) {
             runPass(primaries, server, null, round, progress);
             if (staging.includesTempKeys() || sharesSlots(server)) {
+                // Rename this shard's staged keys. In a slot that the shard was only importing, the owner's version of
+                // a key wins.
                 BitSet importing = server.server().importing();
                 new StagedKeys(primaries, staging, progress)
                         .finishShard(name -> importing.get(context.selection().sourceSlot(name)));
@@ -370,7 +386,7 @@ final class TargetLoader {
         runner.run(
                 slotsByNode(primaries, context.selection()), primaries, context, progress, (assigned, nodes, sink) -> {
                     for (BitSet slots : assigned) {
-                        // In all databases (-1).
+                        // Delete in all databases (-1), and spare no slot.
                         sink.runScan(
                                 new TargetSweep(nodes, slots, context.selection()).deletionScan(-1, slot -> false));
                     }

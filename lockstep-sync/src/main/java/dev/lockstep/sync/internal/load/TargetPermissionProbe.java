@@ -50,12 +50,15 @@ final class TargetPermissionProbe {
         return failure.text().replaceFirst("(?s),? with args beginning with.*", "");
     }
 
-    /** Notes a command that the load will send. This or a later call throws if the node refuses it. */
+    /**
+     * Adds a command that the load will send to this node. Commands are probed in batches, so a refusal is thrown by this call or a later
+     * one.
+     */
     void require(TargetNode primary, RespCommand args) throws RetryLaterException, InterruptedException {
         Objects.requireNonNull(nodes.get(primary)).require(args);
     }
 
-    /** Notes a command that every primary may be sent. */
+    /** As the other overload, for a command that the load may send to any primary. */
     void require(String... args) throws RetryLaterException, InterruptedException {
         for (NodePermissions node : nodes.values()) {
             node.require(RespCommand.of(args));

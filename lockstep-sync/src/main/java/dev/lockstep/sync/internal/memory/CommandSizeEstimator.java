@@ -22,9 +22,15 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Simulates how AOF commands change the memory used by their keys, to predict whether a load fits into the target. Each key's size has a
- * lower bound, plus "uncertain" bytes that it may or may not use. Commands must be in {@code CanonicalForm}, which for example has only
- * absolute expiry times. Needs no server. Confined to one thread.
+ * Simulates how AOF commands change the memory used by their keys, to predict whether a load of files fits into the target. Needs no
+ * server. Confined to one thread.
+ *
+ * <p>A {@code KeySize} models one key without storing its value. It has a lower bound, plus "uncertain" bytes that the key may or may not
+ * use. For example, RPUSH raises the lower bound, but the result of SINTERSTORE is entirely uncertain. {@code Family} is the data type;
+ * OTHER stands for a value whose structure is not modeled. A {@code KeySizeTable} holds the sizes of one target server's keys, and the peak
+ * of their sum.
+ *
+ * <p>Commands must be in canonical form, which for example has only absolute expiry times.
  */
 final class CommandSizeEstimator {
 
@@ -46,6 +52,7 @@ final class CommandSizeEstimator {
 
     void apply(int database, RespCommand args) throws RetryLaterException, InterruptedException {
         ReplicatedCommand command = ReplicatedCommand.of(args);
+        // An unknown (module) command may add up to its own length to its first key.
         if (command == null) {
             update(database, args.bytes(1), Family.OTHER, (size, table) -> size.addUncertainBytes(args.totalBytes()));
             return;
@@ -56,6 +63,7 @@ final class CommandSizeEstimator {
         }
         byte[] key = args.bytes(keyIndexes[0]);
         byte[] lastKey = keyIndexes.length == 1 ? key : args.bytes(keyIndexes[keyIndexes.length - 1]);
+        // Negative unless the command writes to another database, as MOVE and COPY can.
         int destinationDatabase = EffectDecision.destinationDatabaseOf(command, args);
         int lastDatabase = destinationDatabase < 0 ? database : destinationDatabase;
         switch (command) {
@@ -108,6 +116,8 @@ final class CommandSizeEstimator {
         if (table == null) {
             return;
         }
+        // A server checks maxmemory before each command that may allocate, so the total at this point counts for the
+        // peak.
         if (family != null) {
             table.recordPeak();
         }
@@ -134,6 +144,12 @@ final class CommandSizeEstimator {
         }
     }
 
+    /**
+     * Returns the size of the value in a RESTORE command.
+     *
+     * @param maxTracked how many members of a collection may be remembered individually, so that later commands can tell updates from
+     *     additions
+     */
     static KeySize sizeOfRestore(RespCommand restore, RdbFormat format, MemoryLayout layout, long maxTracked)
             throws RetryLaterException, InterruptedException {
         KeySize size;
@@ -213,6 +229,10 @@ final class CommandSizeEstimator {
         };
     }
 
+    /**
+     * Applies a command on one key. On a {@code KeySize}, {@code add} appends an element, {@code put} adds or replaces a named member,
+     * {@code removeAny} removes a number of unidentified elements, and {@code removeUnknownCount} makes all elements uncertain.
+     */
     private static void applySingleKey(ReplicatedCommand command, RespCommand args, KeySize size, KeySizeTable table) {
         int count = args.argCount();
         // How many members of the collection may still be remembered individually, to tell updates from additions.

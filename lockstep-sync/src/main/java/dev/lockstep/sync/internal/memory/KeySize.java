@@ -11,8 +11,14 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Models the memory that one Redis key uses as writes are applied to it. It keeps a lower bound ({@link #minBytes}) and a generous estimate
- * ({@link #estimatedBytes}), without storing the value. Confined to one thread.
+ * Models the memory that one Redis key uses as writes are applied to it, without storing the value. Confined to one thread.
+ *
+ * <p>It keeps a lower bound ({@code minBytes}), which can prove that data will not fit into a server, and a generous estimate
+ * ({@code estimatedBytes}). The two drift apart when a command's effect is not known exactly. After LPOP, for example, the lower bound
+ * assumes that the largest element was removed, and the estimate an average one.
+ *
+ * <p>An element is given as the sizes of a name and a value. The name is the hash field, member or list element; the value is that of a
+ * hash field, or {@code StringSize.NONE}.
  */
 final class KeySize {
 
@@ -33,7 +39,9 @@ final class KeySize {
     static final int OPAQUE_EXPANSION = 3;
 
     final Family family;
+    /** The allocation sizes and encoding limits of the target server. */
     private final MemoryLayout layout;
+
     boolean expires;
 
     private StringSize string = StringSize.NONE;
@@ -41,11 +49,12 @@ final class KeySize {
     /** A lower bound on the total size of the elements. */
     private long elementBytes;
 
-    /** What the value may have beyond its lower bound. */
+    /** The bytes that the value may use beyond its lower bound. They count only for the estimate. */
     private long uncertainBytes;
 
     private long minElementBytes = Integer.MAX_VALUE;
     private long maxElementBytes;
+    /** The smallest number of extra bytes that an element needs in a hash table, compared to a listpack. */
     private long minTableOverhead = Integer.MAX_VALUE;
 
     /** The hash table overhead of the elements added since the last removal. */
@@ -77,6 +86,7 @@ final class KeySize {
     static KeySize of(ConvertedValue value, MemoryLayout layout, long maxTracked)
             throws IOException, RetryLaterException, InterruptedException {
         KeySize size = new KeySize(value.family(), layout);
+        // measure() reports each element, and returns the payload bytes that belong to no element.
         long opaqueBytes = value.measure((hash, name, elementValue) -> {
             switch (size.family) {
                 case STRING -> size.set(name);
@@ -89,6 +99,7 @@ final class KeySize {
             size.minElementBytes = 0;
             size.maxElementBytes = size.elementBytes;
         } else if (value.isPacked()) {
+            // A value that arrives as a listpack stays one, however long its elements are.
             size.maxLength = 0;
         }
         return size;
@@ -169,6 +180,7 @@ final class KeySize {
         elementCount++;
         addedTableOverhead += layout.tableOverhead(family, name, value);
         elementBytes += size;
+        // If the server can share field names between hashes, the name's bytes are uncertain.
         uncertainBytes += family == Family.HASH && layout.sharesFieldNames() ? name.length() + 2 : 0;
         return size;
     }
@@ -248,6 +260,10 @@ final class KeySize {
         uncertainBytes = Math.max(0, uncertainBytes - Math.max(Math.min(1, count), removed) * average);
     }
 
+    /**
+     * Lowers {@code elementBytes} to the candidate, but not below what the remaining elements need at least. The difference becomes
+     * uncertain.
+     */
     private void reduceLowerBound(long candidateBytes) {
         long bound = Math.min(elementBytes, Math.max(elementCount * minElementBytes, candidateBytes));
         uncertainBytes += elementBytes - bound;

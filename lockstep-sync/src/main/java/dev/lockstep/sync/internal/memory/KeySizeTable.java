@@ -24,8 +24,11 @@ final class KeySizeTable {
     private static final int STANDARD_ERRORS = 3;
 
     /**
+     * The sizes of one key.
+     *
      * @param isTemporary whether the load removes the key before it ends
-     * @param prefixBytes the extra size of a staging name, under which a key is built before it gets its real name
+     * @param prefixBytes the extra bytes of the key's staged name: a longer, temporary name under which a load may build a key before
+     *     renaming it
      */
     private record Entry(
             KeySize size, int database, boolean isTemporary, long minBytes, long estimatedBytes, int prefixBytes) {}
@@ -67,7 +70,10 @@ final class KeySizeTable {
     /** The estimated size of the keys that {@link #forgetAll} has dropped. */
     private long forgottenBytes;
 
-    /** @param survivesLoad whether a key, by its real name, still exists when the load has ended */
+    /**
+     * @param survivesLoad whether a key still exists when the load has ended; it is given the key's final name, without any temporary
+     *     prefix
+     */
     KeySizeTable(MemoryLayout layout, long maxHeapBytes, Predicate<DatabaseKey> survivesLoad) {
         this.layout = layout;
         this.survivesLoad = survivesLoad;
@@ -75,7 +81,10 @@ final class KeySizeTable {
         this.maxMembers = maxHeapBytes / 2 / HEAP_BYTES_PER_MEMBER;
     }
 
-    /** How many more collection members may be tracked individually, for a key that is not in the table. */
+    /**
+     * Returns how many more collection members fit into the heap budget. A {@code KeySize} remembers members individually, to tell updates
+     * from additions. The result is the limit for a key that is not currently in the table.
+     */
     long freeMembers() {
         return maxMembers - trackedMembers;
     }
@@ -194,13 +203,19 @@ final class KeySizeTable {
         recount();
     }
 
-    /** Stops tracking all keys but keeps their estimated total, because any key may now be deleted or in another database. */
+    /**
+     * Stops tracking individual keys after a command that may have deleted or moved any of them, such as SWAPDB or a script. Their total
+     * stays in the estimate, but leaves the lower bound.
+     */
     void forgetAll() {
         forgottenBytes += estimatedBytes.total + estimatedBytes.errorMargin();
         entriesByHash.clear();
         recount();
     }
 
+    /**
+     * Returns, in this order: the lower bounds of the peak and of the final size, the estimates of both, and the largest computed value.
+     */
     MemoryEstimate estimate() {
         recordPeak();
         SampledSum atEnd = new SampledSum();

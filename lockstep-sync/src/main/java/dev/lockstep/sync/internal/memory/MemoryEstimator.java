@@ -19,15 +19,22 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Estimates how much memory a load of files takes in each target primary that has a {@code maxmemory}. It receives the keys and commands of
- * a dry run of the load. Confined to one thread.
+ * Estimates how much memory a load of RDB and AOF files takes in each target primary that has a {@code maxmemory}. It receives the keys and
+ * commands of a dry run of the load. Confined to one thread.
+ *
+ * <p>Every size is kept as two numbers: a <em>lower bound</em> and a generous <em>estimate</em>. "Uncertain" bytes count only for the
+ * estimate. One {@code KeySizeTable} per primary sums up the keys' sizes, and remembers the peak of each sum. The results go to
+ * {@code TargetMemory}, which refuses the load if the lower bound does not fit, and warns if only the estimate does not.
  */
 public final class MemoryEstimator {
 
     /** A key that expires within this time may be gone before the load ends. */
     private static final long EXPIRES_SOON_MILLIS = 600_000;
 
-    /** The buffers of a smaller request depend on how its packets arrive. */
+    /**
+     * From this size on, a request's input buffers in the server are predictable. For a smaller request they depend on how its packets
+     * arrive.
+     */
     private static final long LARGE_REQUEST_BYTES = 1 << 20;
 
     private final TargetMemory memory;
@@ -35,11 +42,20 @@ public final class MemoryEstimator {
     private final LongSupplier wallClockMillis;
     private final Function<MemoryLayout, KeySizeTable> newTable;
     private final boolean hasCommands;
+    /** Simulates the effect of AOF commands on the sizes in {@code tables}. */
     private final CommandSizeEstimator commandSizes;
+
     private final Map<NodeAddress, KeySizeTable> tables = new HashMap<>();
     private long sourceUsedBytes;
 
-    /** @param survivesLoad whether a key, by its real name, still exists when the load has ended */
+    /**
+     * Creates an estimator.
+     *
+     * @param maxHeapBytes the heap that the tables of all primaries may use together
+     * @param hasCommands whether the files have AOF commands, which may change the snapshot's keys later
+     * @param survivesLoad whether a key still exists when the load has ended. A load may build a key under a temporary name; this test is
+     *     given the final name
+     */
     public MemoryEstimator(
             TargetMemory memory,
             TargetNodes primaries,
@@ -57,7 +73,10 @@ public final class MemoryEstimator {
                 key -> tableOf(primaries.isSharded() ? KeySlot.of(key) : 0, true), context.targetFormat());
     }
 
-    /** Returns null if the key does not count: its node has no limit, or may evict it. */
+    /**
+     * Returns the table of the slot's primary. Returns null if the key does not count, because that primary has no memory limit or may
+     * evict the key.
+     */
     private @Nullable KeySizeTable tableOf(int slot, boolean mayExpire) {
         NodeAddress address = primaries.nodeOf(slot).address();
         LimitedNode node = memory.limitedNodes().get(address);
@@ -66,7 +85,11 @@ public final class MemoryEstimator {
                 : tables.computeIfAbsent(address, absent -> newTable.apply(node.layout()));
     }
 
-    /** @param expireAtMillis as it is written; negative if the key does not expire */
+    /**
+     * Adds a key of a snapshot.
+     *
+     * @param expireAtMillis the epoch time that the load sends to the target as the key's expiry; negative if the key does not expire
+     */
     public void addValue(int slot, int database, byte[] key, ConvertedValue value, long expireAtMillis)
             throws IOException, RetryLaterException, InterruptedException {
         KeySizeTable table = tableOf(slot, expireAtMillis >= 0);
@@ -74,16 +97,20 @@ public final class MemoryEstimator {
         if (table == null || millisLeft <= 0) {
             return;
         }
+        // The last argument is how many members of a collection may be remembered individually, within the table's
+        // heap budget. Only later AOF commands need them, to tell an update from an addition.
         KeySize size = KeySize.of(value, table.layout, hasCommands ? table.freeMembersForSnapshot() : 0);
         if (millisLeft <= EXPIRES_SOON_MILLIS) {
-            // The key may be gone in time, so it counts for the estimate but not for the lower bound.
+            // The key may expire before the load ends, so all its bytes become uncertain.
             long estimatedBytes = size.estimatedBytes();
             size = new KeySize(RdbType.Family.OTHER, table.layout);
             size.addUncertainBytes(estimatedBytes);
         }
         size.expires = expireAtMillis >= 0;
         long bufferBytes = value.length() + table.layout.spareBufferBytes(value.length());
-        // The request's buffers count for the lower bound only if the value is large and must be sent in one piece.
+        // While the server receives the value, the request's buffers add to the peak. The first argument is added to
+        // the lower bound: the buffers are certain only for a large value that must be sent in one piece. The second
+        // is added to the estimate, with a margin of 25%.
         table.recordPeak(
                 value.isSplittable() || value.length() < LARGE_REQUEST_BYTES ? 0 : bufferBytes,
                 bufferBytes + bufferBytes / 4);
@@ -103,6 +130,7 @@ public final class MemoryEstimator {
         }
     }
 
+    /** Adds a command that spans several slots of the target: a multi-key command, a flush, or another command that may affect any key. */
     public void addCrossSlotCommand(int database, CommandEffect.CrossSlot effect)
             throws RetryLaterException, InterruptedException {
         CommandEffect.KeyedCommand keyed = effect.keyedCommand();
@@ -115,7 +143,10 @@ public final class MemoryEstimator {
         }
     }
 
-    /** Stops tracking individual keys, because any key may now be deleted or in another database. */
+    /**
+     * Stops tracking individual keys after a command that may have deleted or moved any of them. Their total stays in the estimate, but
+     * leaves the lower bound.
+     */
     public void forgetAll() {
         tables.values().forEach(KeySizeTable::forgetAll);
     }
@@ -125,7 +156,10 @@ public final class MemoryEstimator {
         sourceUsedBytes += bytes;
     }
 
-    /** Submits the estimates for the files since the last call, which share no key with any other files. */
+    /**
+     * Ends a group of files that shares no key with other groups: passes its results to {@code TargetMemory}, and resets this estimator for
+     * the next group.
+     */
     public void endGroup(int groupNumber) {
         Map<NodeAddress, MemoryEstimate> estimates = new HashMap<>();
         tables.forEach((address, table) -> estimates.put(address, table.estimate()));

@@ -24,6 +24,10 @@ import java.util.concurrent.TimeUnit;
 /**
  * Stops a load of files before a target primary reaches {@code maxmemory}, where it would reject its applications' writes or evict their
  * keys. Confined to one thread.
+ *
+ * <p>The load leaves a <em>reserve</em> of memory free; the <em>headroom</em> is the free memory beyond that reserve. The loader calls an
+ * {@code admit} method before each write, and passes a {@code Drain}: a callback that sends its buffered writes and waits for their
+ * replies.
  */
 public final class MemoryGuard implements WriteAdmission {
     /* Each measurement of a primary's memory (by INFO) grants a credit of a fraction of the free memory, and each write is charged its
@@ -35,7 +39,7 @@ public final class MemoryGuard implements WriteAdmission {
     private static final long MAX_RESERVE_BYTES = 64 << 20;
     private static final int BYTES_PER_ARGUMENT = 48;
 
-    /** What the tables of the keys and of their expiry times allocate at once when they double. */
+    /** The bytes per key that a server allocates at once when its hash tables of keys and expiry times double. */
     private static final int REHASH_BYTES_PER_KEY = 32;
 
     /**
@@ -58,7 +62,7 @@ public final class MemoryGuard implements WriteAdmission {
             ReplicatedCommand.ZUNIONSTORE);
 
     /**
-     * The results of the memory check for one primary: its allocation sizes, the bytes to leave free, and the largest value that a command
+     * What the load's dry run has determined for one primary: its allocation sizes, its reserve, and the largest value that a command
      * computes from other keys.
      */
     public static final class NodeProfile {
@@ -118,6 +122,8 @@ public final class MemoryGuard implements WriteAdmission {
             throws IOException, RetryLaterException, InterruptedException {
         Account account = Objects.requireNonNull(accounts.get(primary));
         MemoryLayout layout = account.profile.layout;
+        // Assume that the key has an expiry time (true). Only the value's total size is needed, so no members are
+        // tracked (0).
         long bytes = layout.keyBytes(nameLength, true)
                 + withBuffers(
                         layout, value.length(), KeySize.of(value, layout, 0).estimatedBytes());
@@ -167,6 +173,8 @@ public final class MemoryGuard implements WriteAdmission {
         if (account == null || command == null) {
             return;
         }
+        // Case 1: SETRANGE, SETBIT or BITFIELD extends a string to this length (0 for other commands). Only the growth
+        // is charged.
         long stringLength = CommandSizeEstimator.minStringLength(command, args);
         if (stringLength > 0) {
             DatabaseKey key = DatabaseKey.of(database, args.bytes(1));
@@ -179,10 +187,13 @@ public final class MemoryGuard implements WriteAdmission {
             account.rememberLength(key, Math.max(charged, stringLength));
             return;
         }
+        // Any other command may replace or delete its keys, so forget their charged lengths.
         if (!account.chargedLengths.isEmpty() && command != ReplicatedCommand.PEXPIREAT) {
             Arrays.stream(command.keyPositions().indexesOrEmpty(args))
                     .forEach(keyIndex -> account.chargedLengths.remove(DatabaseKey.of(database, args.bytes(keyIndex))));
         }
+        // Case 2: the command creates a key from others, as ZUNIONSTORE and COPY do. Charge the largest such result of
+        // the dry run. If the credit does not cover that, measure the actual inputs.
         boolean derives = command.crossSlotRule() == CrossSlotRule.COMPUTED
                 || command.crossSlotRule() == CrossSlotRule.DUPLICATED;
         if (derives && !account.tryCharge(account.profile.largestDerivedBytes)) {
@@ -199,6 +210,7 @@ public final class MemoryGuard implements WriteAdmission {
         }
     }
 
+    /** Returns the current size of the destination key, which the command frees by overwriting it. */
     private static long replacedBytes(TargetNode primary, int database, ReplicatedCommand command, RespCommand args)
             throws RetryLaterException, InterruptedException {
         int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
@@ -318,6 +330,8 @@ public final class MemoryGuard implements WriteAdmission {
                 Thread.sleep(POLL_MILLIS);
                 facts = LimitedNode.readFacts(primary);
             }
+            // The new credit is a fraction of what would remain free after a rehash, but at least a quarter of the
+            // reserve if that much is free.
             long freeBytes = headroomBytes(facts) - bytes;
             long rehashBytes = REHASH_BYTES_PER_KEY * facts.keyCount();
             creditBytes =

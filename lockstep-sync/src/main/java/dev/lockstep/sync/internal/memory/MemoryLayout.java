@@ -51,10 +51,14 @@ final class MemoryLayout {
     private final boolean packsListsAndSets;
 
     private final boolean sharesIntegers;
+    /** Whether the server can store the field names of similar hashes once, in a shared template. */
     private final boolean sharesFieldNames;
+
     private final boolean compressesLists;
     private final boolean compressesBitmaps;
+    /** The bytes per element in the bucket array of a collection's hash table. */
     private final int elementSlotBytes;
+
     private final int keyEntryBytes;
     /** The request size from which the server no longer allocates a spare buffer of the same size. */
     private final long maxDoubledRequestBytes;
@@ -62,7 +66,10 @@ final class MemoryLayout {
     private final long maxIntsetEntries;
     private final Map<Family, PackingLimit> packingLimits = new EnumMap<>(Family.class);
 
-    /** @param facts must include the encoding settings. One that the server hides counts as the value that takes least memory */
+    /**
+     * @param facts the server's INFO and its encoding settings. For a setting that the server hides, the value that takes the least memory
+     *     is assumed
+     */
     MemoryLayout(ServerFacts facts, RdbFormat format, Allocator allocator) {
         ServerVersion version = facts.version();
         String policy = facts.text("maxmemory_policy");
@@ -149,7 +156,10 @@ final class MemoryLayout {
                 : allocationBytes(OBJECT_BYTES) + sdsBytes(value.length());
     }
 
-    /** What an element takes in the most compact encoding that it can have. */
+    /**
+     * Returns the bytes of an element in its most compact encoding. {@code name} is the hash field, member, list element or stream entry;
+     * {@code value} is used only for hashes.
+     */
     long elementBytes(Family family, StringSize name, StringSize value) {
         return switch (family) {
             case HASH -> (sharesFieldNames ? 0 : textBytes(family, name)) + textBytes(family, value);
@@ -171,7 +181,7 @@ final class MemoryLayout {
         return text.isInteger() ? Math.max(2, text.length() * 2 / 5) : text.length() + 2;
     }
 
-    /** What an element takes beyond {@link #elementBytes} in a hash table. */
+    /** Returns the bytes that an element needs in addition to {@code elementBytes} if its collection is encoded as a hash table. */
     long tableOverhead(Family family, StringSize name, StringSize value) {
         if (!packingLimits.containsKey(family)) {
             return 0;
@@ -215,6 +225,7 @@ final class MemoryLayout {
         if (limit == null) {
             return false;
         }
+        // An unlimited maxIntsetEntries means that the server hides its settings.
         if (assumeDefaults && maxIntsetEntries == Long.MAX_VALUE && (elements > 128 || maxLength > 64)) {
             return true;
         }

@@ -22,8 +22,16 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.stream.Stream;
 
 /**
- * Checks the estimated size of a load of files against the {@code maxmemory} of each target primary, and makes a {@link MemoryPlan}. With
- * {@code --existing keep}, keys are staged under temporary names, in several rounds if memory is short. Any thread may add estimates.
+ * Decides whether a load of files fits into the {@code maxmemory} of each target primary, and plans how to run it. Any thread may add
+ * estimates.
+ *
+ * <p>A dry run supplies a lower bound and a generous estimate, each for the peak and for the final size of the data. The load is refused if
+ * even the lower bound does not fit. If only the estimate does not fit, the user gets a warning.
+ *
+ * <p>The plan says whether files may be loaded in parallel, and which primaries are <em>guarded</em>: monitored during the load, to keep a
+ * reserve free for applications. It also has the number of <em>rounds</em>. A load with {@code --existing keep} builds keys under temporary
+ * names, and drops those that it does not need. If memory is short, it passes over the files several times, with a part of the keys in each
+ * round.
  */
 public final class TargetMemory {
 
@@ -71,7 +79,12 @@ public final class TargetMemory {
     /** Whether applications may use other keys of the target during the load. */
     private final boolean targetMayBeInUse;
 
+    /**
+     * The primaries that can run out of memory. A node's {@code evictsExpiring()} means that it evicts keys with an expiry time, and that
+     * the user allows this.
+     */
     private final Map<NodeAddress, LimitedNode> limitedNodes = new HashMap<>();
+
     private final Map<Integer, FileGroup> groups = new ConcurrentSkipListMap<>();
     private boolean isCertainToFit = true;
 
@@ -130,6 +143,8 @@ public final class TargetMemory {
                 continue;
             }
             ServerFacts facts = LimitedNode.readFacts(primary);
+            // The estimate assumes that the groups are loaded one after another. In parallel, their peaks could
+            // coincide (sumOfPeaks).
             MemoryEstimate estimate = estimatesOf(primary).reduce(MemoryEstimate.NONE, MemoryEstimate::followedBy);
             long sumOfPeaks = estimatesOf(primary)
                     .mapToLong(MemoryEstimate::estimatedPeakBytes)
@@ -177,7 +192,8 @@ public final class TargetMemory {
                     "The data would fit as they are at the end, but were larger on the way. Load them into a larger spare server, and then load its snapshot");
         }
         if (keepsExistingKeys) {
-            // keys that are derived from each other may all fall into one round
+            // Assume the full peak despite the rounds, since keys that are derived from each other may all fall into
+            // one round.
             warnOrRefuse(facts, estimate.minFinalBytes(), sumOfPeaks, free);
         } else {
             long sourceBytes = node.evictsExpiring() ? 0 : sourceUsedPerPrimary();
@@ -193,6 +209,12 @@ public final class TargetMemory {
                 : 0;
     }
 
+    /**
+     * Computes the free memory from an optimistic ({@code minUsed}) and a cautious ({@code estimatedUsed}) figure for what the server still
+     * uses after the deletions.
+     *
+     * @param freedBytes the reported size of the existing keys that the load deletes first
+     */
     private FreeMemory freeMemoryOf(LimitedNode node, ServerFacts facts, long freedBytes) {
         long max = facts.number("maxmemory");
         long clientBufferBytes = facts.number("mem_clients_normal");

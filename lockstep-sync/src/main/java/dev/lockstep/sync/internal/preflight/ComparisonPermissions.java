@@ -22,11 +22,16 @@ final class ComparisonPermissions {
 
     private static final String GRANT_ADVICE = "Grant what the user mover has in docs/permissions.md";
 
-    /** The comparison sends these two only to a server that knows them. */
+    /**
+     * Queries whether the server has PEXPIRETIME (element 0 of the reply) and FUNCTION (element 1). The comparison uses them only if so.
+     */
     private static final RespCommand OPTIONAL_COMMANDS_INFO =
             RespCommand.of("COMMAND", "INFO", "PEXPIRETIME", "FUNCTION");
 
-    /** Each reads one type. A comparison can do without it if no key has that type. */
+    /**
+     * The commands that read each data type. A refusal is only a warning, since the comparison needs a command only if some key has its
+     * type.
+     */
     private static final List<RespCommand> READ_COMMANDS_BY_TYPE = Stream.of(
                     "GETRANGE k 0 1",
                     "LLEN k",
@@ -89,6 +94,10 @@ final class ComparisonPermissions {
         return requiredCommands;
     }
 
+    /**
+     * Turns the probe's result into findings. A command is denied (by the ACL), absent (from the server) or unknown (it could not be
+     * probed).
+     */
     private static List<Finding> evaluate(
             String server, ServerFacts.Permissions permissions, List<RespCommand> requiredCommands) {
         List<String> refused = new ArrayList<>(permissions.denied());
@@ -105,7 +114,8 @@ final class ComparisonPermissions {
         }
         boolean fails = requiredCommands.stream()
                 .anyMatch(command -> refused.contains(command.name().toLowerCase(Locale.ROOT)));
-        // The last argument marks a mere warning as unchecked.
+        // The last argument flags the warning as "could not be checked": it is not known whether any key needs these
+        // commands.
         return List.of(new Finding(
                 fails ? Weight.FAILS : Weight.WARNING,
                 "At " + server + " the comparison may not call " + String.join(", ", refused)

@@ -75,7 +75,10 @@ public final class CutOverChecks {
         }
     }
 
-    /** As {@link #requirePossible}, for the permissions of a comparison with these logins. */
+    /**
+     * Checks that the users of these two deployments may run the commands that compare source and target. Throws as {@code requirePossible}
+     * does.
+     */
     public void requireComparisonPermissions(Deployment atSource, Deployment atTarget) throws InterruptedException {
         try {
             PreflightRun.throwIfBlocking(checkComparison(source.withLoginOf(atSource), target.withLoginOf(atTarget)));
@@ -98,7 +101,9 @@ public final class CutOverChecks {
                 cause);
     }
 
-    /** For a copy that is to end by a cut-over. It assumes that the comparison logs in as the copy does. */
+    /**
+     * Runs all checks for a copy that is planned to end with a cut-over. Assumes that the comparison uses the same credentials as the copy.
+     */
     List<Finding> checkAll() throws RetryLaterException, InterruptedException {
         List<Finding> findings = new ArrayList<>(options.writesStopped ? checkWriteCounters() : checkPause());
         findings.addAll(checkComparison(source, target));
@@ -116,6 +121,8 @@ public final class CutOverChecks {
     /** For a copy without a planned cut-over: describes how one would work. The finding never blocks the copy. */
     Finding predictCutOver() throws RetryLaterException, InterruptedException {
         String refusal = pauseRefusal();
+        // Check the method that a cut-over would use: a pause if the source allows it, otherwise the write counters.
+        // If that passes, look for a blocking finding (an obstacle) in the comparison's permissions.
         Finding finding =
                 refusal == null ? checkSentinels() : checkWriteCounters().get(0);
         if (finding.weight() != Weight.FAILS) {
@@ -147,6 +154,7 @@ public final class CutOverChecks {
                         + " Redis 6.2, " + NO_PAUSE_ADVICE));
     }
 
+    /** Checks that the sentinels of the source, if any, would not fail over a primary whose writes are paused. */
     private Finding checkSentinels() throws InterruptedException {
         try {
             SentinelTimeoutCheck.check(source);
@@ -156,6 +164,7 @@ public final class CutOverChecks {
         }
     }
 
+    /** Returns the error of the first primary that refuses CLIENT PAUSE WRITE; null if all accept it. */
     private @Nullable String pauseRefusal() throws RetryLaterException, InterruptedException {
         for (NodeAddress node : source.primaries()) {
             String refusal = CommandProbe.findRefusal(source, node, "CLIENT PAUSE", () -> tryPause(node));
@@ -177,6 +186,7 @@ public final class CutOverChecks {
         }
     }
 
+    /** Checks that each primary has the INFO counters by which a cut-over without a pause verifies that writes have stopped. */
     private List<Finding> checkWriteCounters() throws RetryLaterException, InterruptedException {
         for (NodeAddress node : source.primaries()) {
             try (ServerConnection probe = source.probe(node)) {

@@ -84,6 +84,8 @@ public final class DryRun {
             return unserved; // such a cluster rejects all commands on keys
         }
         List<NodeAddress> primaries = source.primaries();
+        // Read each side's identity, and the records of copies into it. The target's record counts only if it is from
+        // this source.
         InspectedDeployment sourceSide = InspectedDeployment.read(
                 source, source.queryEach(primaries, Readiness::readFacts), MetadataKeys.UNNAMED);
         InspectedDeployment targetSide = InspectedDeployment.read(
@@ -92,6 +94,7 @@ public final class DryRun {
                 sourceSide.isSourceOf(targetSide.storedRecord()) ? targetSide.storedRecord() : CopyRecord.EMPTY;
         PsyncSupport psyncSupport = startChecks.probePsync();
         CopyMethod method = startChecks.chooseMethod(psyncSupport, storedRecord);
+        // Collect the settings and permissions of all primaries of both sides.
         List<ServerFacts> sources = source.queryEach(
                 primaries,
                 server -> new ServerInspection(server)
@@ -139,6 +142,8 @@ public final class DryRun {
             findings.add(psyncFinding(method, psyncSupport));
             sources.forEach(server -> SourceChecks.checkSnapshot(server).ifPresent(findings::add));
         }
+        // A source that has restarted without its data must not empty the target. An earlier run may have recorded
+        // such a loss.
         if (!options.acceptsSourceDataLoss && (hasRecordedLoss || (storedCopy.exists() && !method.isKeywise()))) {
             SourceChecks.checkDataLoss(
                             sources,
@@ -149,9 +154,12 @@ public final class DryRun {
                     .ifPresent(findings::add);
         }
         findings.addAll(memberConflicts);
+        // A cut-over ends a copy and hands the target to the application. It leaves a mark there, which blocks a
+        // restarted copy.
         findings.addAll(startChecks.checkCutOverMarks());
         findings.addAll(sourceSide.checkOtherCopies(targetSide, options.selection));
-        // The keys of a shared target may all belong to other copies.
+        // An empty source with a non-empty target suggests that the two were swapped. A named copy is exempt, since
+        // the keys of a shared target may all belong to other copies.
         if (!metadataKeys().isNamed()
                 && !options.allowsEmptySource
                 && !storedCopy.exists()
@@ -222,6 +230,9 @@ public final class DryRun {
         return servers.stream().allMatch(server -> server.keysByDatabase().isEmpty());
     }
 
+    /**
+     * Describes what an earlier run has stored in the target. Its metadata keys are counted so that they are not mistaken for user data.
+     */
     private DeploymentFacts.StoredCopy storedCopy(ServerConnection probe, CopyRecord storedRecord)
             throws RetryLaterException, InterruptedException {
         Reply existingCount = probe.callOrError(
@@ -252,7 +263,7 @@ public final class DryRun {
         return writeRate;
     }
 
-    /** Checks the folder in which replication data is buffered until the target has it. */
+    /** Checks the spool: the folder in which replication data is buffered until the target has it. */
     private List<Finding> checkSpool(List<ServerFacts> sources) {
         Path folder =
                 options.spoolFolder(source.deployment(), target.deployment()).toAbsolutePath();

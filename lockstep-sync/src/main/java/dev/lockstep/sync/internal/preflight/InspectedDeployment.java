@@ -143,7 +143,10 @@ public record InspectedDeployment(
         return copy.hasAnyReplicationId(replicationIds) || copySource == null || copySource.isSame(identity);
     }
 
-    /** Checks a copy with this selection against the existing copies into this source and into its target. */
+    /**
+     * Checks a new copy from this deployment to {@code target} against the existing copies: it must not form a loop with a copy in the
+     * opposite direction, nor conflict with other copies into the target.
+     */
     List<Finding> checkOtherCopies(InspectedDeployment target, KeySelection selection) {
         List<Finding> findings = new ArrayList<>();
         for (InspectedDeployment side : List.of(this, target)) {
@@ -151,7 +154,8 @@ public record InspectedDeployment(
                 findings.add(Finding.unchecked(side.refusal, ""));
             }
         }
-        // Unless the two copies take disjoint keys, each write would loop for ever.
+        // If this source is itself copied from the target, each write would loop for ever, unless the two copies
+        // select disjoint keys.
         copies.entrySet().stream()
                 .filter(copy -> formsLoop(copy.getValue(), target, selection))
                 .findFirst()
@@ -174,7 +178,7 @@ public record InspectedDeployment(
         return isFromTarget && selection.mayShareKeys(CopyRecord.parseSelection(copy.selection()));
     }
 
-    /** What the other copies into this deployment mean for a new copy with this selection. */
+    /** Checks whether a new copy with this selection may share this deployment, as its target, with the copies registered there. */
     private List<Finding> checkSharedTarget(KeySelection selection) {
         String rejection = registry.rejectionReason(selection);
         if (rejection != null) {

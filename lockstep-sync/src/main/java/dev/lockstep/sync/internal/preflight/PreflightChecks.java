@@ -21,7 +21,13 @@ import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
-/** Derives the findings of the checks before a copy from the collected facts about its source and target. Pure functions. */
+/**
+ * Evaluates the INFO, settings and permissions collected from a source and a target before a copy (a sync job) starts. It contacts no
+ * server.
+ *
+ * <p>Each check adds findings for the user: OK, a warning, "unchecked" (the facts do not suffice to decide), or a failure, which prevents
+ * the copy. A copy works either by PSYNC or "keywise" (key by key, with DUMP and RESTORE).
+ */
 final class PreflightChecks {
 
     private static final long MIB = 1 << 20;
@@ -32,7 +38,10 @@ final class PreflightChecks {
     private static final long MAX_CLOCK_SKEW_MILLIS = 500;
     private static final long DEFAULT_MAX_BULK_BYTES = 512 * MIB;
 
-    /** A copy uses these to close the connections of an earlier process. Without them it needs WATCH. */
+    /**
+     * A copy uses these commands to close its earlier connections, whose late writes could otherwise be applied twice. Without them it
+     * guards each transaction with WATCH.
+     */
     private static final List<String> KILL_COMMANDS = List.of("client|list", "client|kill");
 
     /** Every Redis version has these commands, and every copy sends them to its target. {@link TargetProbes} checks RESTORE. */
@@ -40,8 +49,11 @@ final class PreflightChecks {
             List.of("multi", "exec", "scan", "get", "set", "incr", "del", "dump", "hget", "hset", "hgetall");
 
     private final DeploymentFacts facts;
+    /** The databases and keys that the user wants copied, and their mapping to the target. */
     private final KeySelection selection;
+    /** The {@code --existing} option: what happens to keys that the target already has. */
     private final Existing existing;
+
     private final List<Finding> findings = new ArrayList<>();
 
     private PreflightChecks(DeploymentFacts facts, KeySelection selection, Existing existing) {
@@ -176,10 +188,12 @@ final class PreflightChecks {
     }
 
     /**
-     * Reports the commands that one side's servers deny.
+     * Reports the commands that one side's servers refuse. A command is denied (by the ACL), absent (from the server) or unknown (it could
+     * not be probed).
      *
      * @param optional the commands that a copy can do without
-     * @param warnsOfDeniedRepair whether to warn if an optional command is denied, because it is needed to copy single keys again
+     * @param warnsOfDeniedRepair whether to warn about denied optional commands. A PSYNC copy needs them at the source to repair a single
+     *     key that differs
      */
     private void checkPermissions(
             String side, List<ServerFacts> servers, Set<String> optional, boolean warnsOfDeniedRepair) {
@@ -264,6 +278,7 @@ final class PreflightChecks {
         }
     }
 
+    /** Compares the RDB formats of both sides ("form" in the messages), and warns of the value types that the target cannot restore. */
     private void checkFormats() {
         ServerFacts from = facts.sources().get(0);
         ServerFacts to = facts.targets().get(0);
@@ -327,6 +342,7 @@ final class PreflightChecks {
         }
     }
 
+    /** Checks that the replication backlog and the replica output buffer suffice for the write rate, which is -1 if it was not measured. */
     private void checkSourceBuffers() {
         long bytesPerSecond = facts.writeBytesPerSecond();
         for (ServerFacts server : facts.sources()) {
@@ -368,6 +384,10 @@ final class PreflightChecks {
         return 0;
     }
 
+    /**
+     * Checks what the target already holds: another process's lease (the lock on the target), the state of an earlier run of this copy, or
+     * user keys.
+     */
     private void checkTargetState() {
         if (facts.leaseHolder() != null) {
             fail("Another process copies to this target: " + facts.leaseHolder(), "Stop that one first");

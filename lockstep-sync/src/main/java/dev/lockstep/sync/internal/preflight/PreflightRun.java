@@ -31,7 +31,14 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The checks before every copy. They change nothing, and {@link DryRun} makes each of them too. Confined to one thread. */
+/**
+ * Runs the checks before every start of a copy (a sync job from a source to a target). They change nothing. A blocking finding is thrown as
+ * a {@code SyncException}, and a warning is logged. Confined to one thread.
+ *
+ * <p>The package-private methods are shared with {@code DryRun}, which reports the findings instead. The copy's method (the {@code --way}
+ * option) is either PSYNC or "keywise" (key by key, with DUMP and RESTORE). A cut-over ends a copy, and hands the target to the
+ * application.
+ */
 public final class PreflightRun {
     /* A check that could not be run has not passed, so it is retried. The source is retried after any failure but an authentication error,
      * as in a running copy. The target is retried only while it replies LOADING or BUSY; otherwise the start fails, and may be tried again. */
@@ -89,6 +96,7 @@ public final class PreflightRun {
     public void requireCopyPossible(PsyncSupport psyncSupport) throws InterruptedException {
         List<Finding> unserved = TargetProbes.checkAllSlotsServed(target);
         if (!unserved.isEmpty()) { // a cluster that is being set up gets its slots soon, so a later start may succeed
+            // seen() is the finding's message without its advice.
             throw new SyncException(
                     unserved.get(0).toString(),
                     new RetryLaterException(unserved.get(0).seen()));
@@ -113,6 +121,7 @@ public final class PreflightRun {
         if (!method.isKeywise()) {
             primaries.forEach(server -> SourceChecks.checkMemory(server, options.ignoresSourceMemory)
                     .ifPresent(findings::add));
+            // Detects a cluster behind a proxy, which would refuse the copy's cross-slot transactions.
             findings.addAll(TargetProbes.checkHiddenCluster(target, metadataKeys()));
         }
         if (options.endsByCutOver) {
@@ -221,6 +230,7 @@ public final class PreflightRun {
         InspectedDeployment targetSide = retryAtTarget(() -> InspectedDeployment.read(target, targets, metadataKeys()));
         throwOrWarn(retryAtTarget(this::checkCutOverMarks));
         throwOrWarn(sourceSide.checkOtherCopies(targetSide, options.selection));
+        // A copy that was started by PSYNC cannot continue key by key. Only the record that was just read shows that.
         if (options.way == Way.KEY_BY_KEY && sourceSide.isSourceOf(targetSide.storedRecord())) {
             Finding blocker =
                     chooseMethod(probePsync(), targetSide.storedRecord()).blockingFinding(metadataKeys());

@@ -23,6 +23,7 @@ import java.util.regex.Pattern;
  */
 final class TargetProbes {
 
+    /** The errors which show that the server has executed RESTORE, and rejected only the probe's payload or key. */
     private static final Pattern RESTORE_HAS_RUN = Pattern.compile("(?i)payload|checksum|bad data|BUSYKEY");
 
     private TargetProbes() {}
@@ -39,8 +40,8 @@ final class TargetProbes {
     }
 
     /**
-     * Detects a cluster behind a proxy. Unless the target is known to be a cluster, a PSYNC copy writes its checkpoint and keys of any slot
-     * in one transaction.
+     * Detects a cluster behind a proxy that looks like a single server, by sending a read-only transaction on keys of three slots. A PSYNC
+     * copy would fail there, because on a single server it writes its checkpoint and keys of any slot in one transaction.
      */
     static List<Finding> checkHiddenCluster(ServerAccess target, MetadataKeys metadataKeys)
             throws RetryLaterException, InterruptedException {

@@ -28,7 +28,14 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
 
-/** Finds values of the source that the target cannot hold: converts a bounded number of them as the copy would. Confined to one thread. */
+/**
+ * Looks for source values that the target cannot hold, such as a hash with expiring fields for a target that lacks that feature. Before a
+ * copy starts, it DUMPs a bounded sample of keys, and converts each payload to the target's RDB format as the copy would. Confined to one
+ * thread.
+ *
+ * <p>A {@code Loss} is a feature that the conversion would have to drop from a value. The conversion fails unless the user has allowed that
+ * loss with {@code --lose}.
+ */
 final class ValueCompatibilityCheck {
 
     /** The limit on SCAN pages over all nodes. A page costs four round trips, unless its values are large. */

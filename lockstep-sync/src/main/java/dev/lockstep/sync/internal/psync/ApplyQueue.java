@@ -68,6 +68,7 @@ final class ApplyQueue<N> {
 
     private static final class SlotQueue {
         final int slot;
+        /** The slots of this slot's node that are ready to send; the same object as in {@code readyByNode}. */
         final ArrayDeque<SlotQueue> nodeReadyQueue;
 
         @Nullable
@@ -92,7 +93,7 @@ final class ApplyQueue<N> {
      */
     record Transaction(int slot, List<TargetCommand> commands, long endOffset, int parts) {}
 
-    /** By slot, in pages, since a shard writes to few of the slots. */
+    /** The queue of each slot, in a two-level array whose pages are allocated on demand, since a shard writes to only some of the slots. */
     private final @Nullable SlotQueue[][] queues = new SlotQueue[KeySlot.COUNT / SLOTS_PER_PAGE][];
 
     /** For each node, its slots that have commands and no transaction in flight. */
@@ -110,8 +111,10 @@ final class ApplyQueue<N> {
     private long commandCount;
 
     /**
-     * @param appliedOffset the offset up to which all slots hold everything
-     * @param maxCommands how many commands of several units one transaction takes; a unit is never divided
+     * Creates an empty queue.
+     *
+     * @param appliedOffset the stream offset up to which all slots have applied every unit
+     * @param maxCommands the limit on commands when several units are batched into one transaction; a single larger unit is not split
      * @param nodeOf the owner of each slot
      */
     ApplyQueue(long appliedOffset, int maxCommands, IntFunction<N> nodeOf) {
@@ -273,12 +276,12 @@ final class ApplyQueue<N> {
         }
     }
 
-    /** The offset up to which all slots hold everything. */
+    /** The stream offset up to which all slots have applied every unit. */
     long appliedOffset() {
         return appliedOffset;
     }
 
-    /** About how much of the heap is taken by what waits or is in flight. */
+    /** The approximate heap size of the commands that are queued or in flight. */
     long heapBytes() {
         return bytes + COMMAND_OVERHEAD_BYTES * Math.max(commandCount, units.size());
     }

@@ -50,13 +50,24 @@ final class CatchUp implements StreamApplier.Inspector {
         boolean runNextPage() throws RetryLaterException, InterruptedException;
     }
 
+    /** Stores the phase in the shard's progress record in the target. */
     private final ShardRecordWriter recordWriter;
+    /** Rewrites the stream's commands for the target. While {@code delayExpiry} is on, it adds grace to their expiry times. */
     private final ApplyPlanner planner;
+
     private final SuspectKeys suspectKeys;
+    /**
+     * On a high-latency link, detects writes that reach the target just after their key expired. For that it must learn every key's expiry
+     * time once.
+     */
     private final LateWriteDetector lateWrites;
+    /** A list of the shard's expiring keys, started by the full copy, which saves a scan of the target. Closing it discards the list. */
     private final ExpiringKeys expiringKeys;
+
     private final CopySession session;
+    /** The shard's snapshot and replication stream, as buffered on disk. */
     private final Generation generation;
+
     private final CopyContext context;
     /** The offset to reach: the source's offset at the last poll. Long.MAX_VALUE if none is known since the copy fell behind. */
     private long goalOffset = Long.MAX_VALUE;
@@ -69,7 +80,10 @@ final class CatchUp implements StreamApplier.Inspector {
      */
     private final Set<DatabaseKey> renamedKeys = new HashSet<>();
 
-    /** Null while detection is off: after a full copy, and once the true times are restored. */
+    /**
+     * Finds the keys that expired too early, and lists the keys that get grace. Null while detection is off: after a full copy, and once
+     * the true times are restored.
+     */
     private @Nullable EarlyExpiryDetector earlyExpiryDetector;
 
     private @Nullable PagedTask restoreTask;
@@ -109,6 +123,7 @@ final class CatchUp implements StreamApplier.Inspector {
         nextSourcePollNanos = context.nowNanos();
     }
 
+    /** Called with each batch of units (commands or transactions) before it is applied to the target. */
     @Override
     public void inspect(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException {
         expiringKeys.addFromStream(units);
@@ -142,7 +157,11 @@ final class CatchUp implements StreamApplier.Inspector {
         }
     }
 
-    /** Takes the next step, and restores one page of expiry times if that is due. */
+    /**
+     * Changes the stage if the stream's status calls for it. DELAYING ends when the copy keeps up and has reached the source's polled
+     * offset. Any other stage falls back to DELAYING when the lag grows or the stream stops. During RESTORING, each call also restores one
+     * page of expiry times.
+     */
     void advance(StreamApplier applier, LiveDecision.StreamStatus stream)
             throws RetryLaterException, InterruptedException {
         Step step = LiveDecision.next(stage, stream, hasReachedSource(applier));
@@ -152,7 +171,7 @@ final class CatchUp implements StreamApplier.Inspector {
         }
         if (step == Step.FALL_BEHIND) {
             applier.drain(); // the commands that were planned with true times go first
-            // In the stages that allow repairs, no key has grace.
+            // The argument is true in REPAIRING and LIVE, where no key has grace.
             fallBehind(LiveDecision.mayRepair(stage));
         } else if (step == Step.RESTORE_TIMES) {
             planner.delayExpiry(false);
@@ -179,7 +198,7 @@ final class CatchUp implements StreamApplier.Inspector {
         }
     }
 
-    /** Restores the true expiry times once more, because keys with grace have come from another shard. */
+    /** Restarts the restoring of true expiry times, because a slot migration has brought keys with grace from another shard. */
     void restoreTimesAgain() {
         othersHaveGrace = true;
         expiringKeys.close();
@@ -199,7 +218,8 @@ final class CatchUp implements StreamApplier.Inspector {
                     + TimeUnit.MILLISECONDS.toNanos(session.latencies().allowanceMillis());
             try {
                 Position source = session.reader().position();
-                // If the source has a new replication ID, its offset cannot be compared with those of this stream.
+                // history() is the source's replication ID. If that has changed, the source's offset cannot be
+                // compared with those of this stream.
                 goalOffset = source.history().equals(generation.replicationId()) ? source.offset() : Long.MAX_VALUE;
             } catch (RetryLaterException | OperatorNeededException e) {
                 LOG.info("Where the source stands cannot be asked: {}; once more soon", e.getMessage());
@@ -258,6 +278,10 @@ final class CatchUp implements StreamApplier.Inspector {
         return new GraceRemoval(session.primaries(), keys, this::restoredExpiryMillis);
     }
 
+    /**
+     * Returns a key's true expiry time, or -1 if its time has no grace and stays unchanged. Also passes the true time to
+     * {@code lateWrites}.
+     */
     private long restoredExpiryMillis(int database, byte[] key, long expireAtMillis) {
         lateWrites.recordExpiry(DatabaseKey.of(database, key), ExpiryGrace.withoutGrace(expireAtMillis));
         return TargetSweep.withoutGrace(database, key, expireAtMillis);

@@ -29,6 +29,10 @@ import org.jspecify.annotations.Nullable;
  * @param shardNumber the number of the source shard
  * @param source receives the shard's replication data into the spool
  * @param reader reads single keys of the source
+ * @param primaries the connections to the target's primaries
+ * @param store reads and writes the copy's own state in the target
+ * @param replicaWait waits until the target's replicas have the writes so far
+ * @param evictions detects that the target has evicted keys
  * @param slots the shard's current slots; all if the source is not a cluster
  */
 record CopySession(
@@ -73,8 +77,8 @@ record CopySession(
     }
 
     /**
-     * Records in the target that the shard has caught up, so that a source which later loses its data cannot empty it. Call it before the
-     * progress reports that.
+     * Records in the target that the shard has caught up, and which server process is its primary. From then on, the loss guard keeps a
+     * source that restarts without its data from emptying the target. Call this before reporting the shard as caught up.
      */
     void armLossGuard() throws RetryLaterException, InterruptedException {
         SourceProcess primary = SourceProcess.UNKNOWN;
@@ -104,11 +108,15 @@ record CopySession(
                 cause);
     }
 
+    /** The set, stored in the target, of the keys that may differ and must be copied again. */
     SuspectKeyStore suspectKeyStore() {
         return new SuspectKeyStore(store, replicaWait, shardNumber);
     }
 
-    /** Discards a snapshot that cannot be read further, since the next one may not have the problem. Returns what to throw. */
+    /**
+     * Discards a snapshot that cannot be read further, since the next one may not have the problem. Returns the exception to throw: for a
+     * damaged snapshot a {@code DivergenceException}, which causes a new full copy, and otherwise the cause.
+     */
     RuntimeException discardSnapshot(Generation generation, OperatorNeededException cause) throws RetryLaterException {
         context.lease().throwIfLost();
         String text = String.valueOf(cause.getMessage());

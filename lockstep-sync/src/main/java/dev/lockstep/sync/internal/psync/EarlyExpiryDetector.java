@@ -38,8 +38,11 @@ import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects keys that expired too early in the target while a formerly live copy lags, and marks them as suspect, so that they are copied
- * again. Confined to one thread.
+ * Detects keys that expired too early in the target because a copy that had caught up is lagging again. It marks them as suspect, so that
+ * they are copied again. Confined to one thread.
+ *
+ * <p>For example, a key is due to expire at 12:00, and the source renews it at 11:59. If the PEXPIREAT reaches the target at 12:01, the key
+ * is already gone there.
  */
 final class EarlyExpiryDetector {
     /* While a copy lags, it extends the expiry times that it writes by a long grace period. But a key written earlier has its true time,
@@ -57,7 +60,7 @@ final class EarlyExpiryDetector {
      * Memory is bounded. A present key can be forgotten: it is looked up again, and at worst counts as missing. A missing key cannot, since
      * a second lookup could find the recreated key. So if there are too many, every key not known to be present counts as missing. */
 
-    /** With more keys, a scan of all keys restores the true times. */
+    /** The limit on {@code withGrace}. Beyond it the list is dropped, and removing the grace later takes a scan of the target. */
     private static final int MAX_KEYS_WITH_GRACE = 100_000;
 
     private static final byte[] PEXPIREAT = ascii("PEXPIREAT");
@@ -69,10 +72,12 @@ final class EarlyExpiryDetector {
     private final CopyContext context;
     private KeyHashSet present;
 
-    /** Null once there were too many. */
+    /** The keys that the target lacked when they were looked up; null once there were too many. */
     private @Nullable KeyHashSet missing;
 
+    /** The databases that the stream has flushed. A flush makes both sides equal, so the flushed keys need no lookup. */
     private final Set<Integer> flushedDatabases = new HashSet<>();
+
     private final BitSet flushedSlots = new BitSet();
     private boolean allFlushed;
     private @Nullable Set<DatabaseKey> withGrace;
@@ -102,7 +107,8 @@ final class EarlyExpiryDetector {
             for (int i = 0; i < unit.commandCount(); i++) {
                 RespCommand args = selectedPart(unit, i);
                 ReplicatedCommand command = args == null ? null : ReplicatedCommand.of(args);
-                // replicatedAs() is non-null for a command that servers replicate in another form.
+                // Skip unknown commands, and commands that a server never replicates under this name (replicatedAs()
+                // is not null).
                 if (args != null && command != null && command.replicatedAs() == null) {
                     track(command, args, unit.database(i));
                 }
@@ -120,7 +126,10 @@ final class EarlyExpiryDetector {
         }
     }
 
-    /** Asks the target about the keys that are named for the first time, including those that these units create. */
+    /**
+     * Looks up in the target the keys that the stream uses for the first time, except those that it overwrites as a whole. One pipeline
+     * reads their expiry times, and a second adds grace to the keys that expire.
+     */
     private void lookUpNewKeys(List<ReplicationUnit> units, boolean addsGrace)
             throws RetryLaterException, InterruptedException {
         Map<DatabaseKey, ServerConnection> nodeByKey = new LinkedHashMap<>();
@@ -253,6 +262,10 @@ final class EarlyExpiryDetector {
         }
     }
 
+    /**
+     * Marks a missing key as suspect if the command renews it or uses it as an input. The inputs are the first key of a command such as
+     * RENAME, COPY or LMOVE (TRANSFERRED), and the keys of a command such as ZUNIONSTORE (COMPUTED).
+     */
     private void trackKeys(ReplicatedCommand command, RespCommand args, int database) {
         int[] keys = keyIndexes(command, args);
         boolean renews = setsExpiry(command, args) || command == ReplicatedCommand.PERSIST;
@@ -269,6 +282,7 @@ final class EarlyExpiryDetector {
                 present.add(database, args.view(keyIndex));
             } else if ((renews || isInput) && isMissing(database, args.view(keyIndex))) {
                 suspectKeys.add(DatabaseKey.of(database, args.bytes(keyIndex)));
+                // The keys that this command writes become suspect too.
                 suspectKeys.propagate(database, args);
             }
             if (renews || moves) {
@@ -280,7 +294,7 @@ final class EarlyExpiryDetector {
         }
     }
 
-    /** Whether the command gives the expiry time of one key to another. */
+    /** Whether the command gives the expiry time of one key to another, as RENAME, COPY and MOVE do. */
     static boolean transfersExpiry(ReplicatedCommand command) {
         return command.crossSlotRule() == CrossSlotRule.RELOCATED
                 || command.crossSlotRule() == CrossSlotRule.DUPLICATED

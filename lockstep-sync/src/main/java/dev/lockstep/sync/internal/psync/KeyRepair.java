@@ -48,18 +48,26 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     private static final int BATCH_KEYS = 500;
 
     private final SuspectKeys suspectKeys;
+    /** The persistent form of {@code suspectKeys} in the target, which survives a restart. */
     private final SuspectKeyStore store;
+
     private final SourceReader source;
     private final ShardRecordWriter recordWriter;
     private final @Nullable SlotMigrationCoordinator migrations;
     private final CopyContext context;
     private final CopySession session;
+    /** Applies the stream to the target. {@code holdAfter} pauses it at an offset, and {@code Long.MAX_VALUE} releases it. */
     private final StreamApplier applier;
+    /** Tracks the expiry times in the target, so it must learn the times that a repair writes. */
     private final LateWriteDetector lateWrites;
+    /** The current batch: values that have been read, and wait for the stream to reach {@code holdOffset}. */
     private final Map<DatabaseKey, SourceReader.Value> pendingValues = new HashMap<>();
+
     private final List<DatabaseKey> repaired = new ArrayList<>();
     private final ValueWriter writer;
+    /** Reads source keys by their target names, which differ if the user maps databases or prefixes. */
     private final KeyTranslator translator;
+
     private boolean leftoversRemoved;
     private long batchStartNanos;
     private long lastPersistNanos;
@@ -94,13 +102,16 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     }
 
     /**
-     * Reads the next batch, writes it once the stream has reached the hold offset, or drops it after a timeout. Do not call it while the
-     * copy lags and extends expiry times, since a repair writes the true times.
+     * Takes one step: reads the next batch, writes it once the stream has reached the hold offset, or drops it after a timeout. Do not call
+     * it while the copy lags: a lagging copy postpones all expiry times, but a repair writes the true times.
+     *
+     * @param generation the shard's replication stream, as buffered on disk
      */
     void advance(Generation generation) throws RetryLaterException, InterruptedException {
         Latencies latencies = session.latencies();
         if (pendingValues.isEmpty()) {
             int batchSize = latencies.total().scaleBatchSize(BATCH_KEYS);
+            // Add the keys that the final comparison of source and target wants copied again.
             context.repairRequests()
                     .take(this::hasSlot, suspectKeys.spareCapacity(batchSize))
                     .forEach(key -> suspectKeys.add(context.selection().toTargetKey(key)));
@@ -127,6 +138,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         }
     }
 
+    /** Whether this shard's stream currently carries the writes of the slot. */
     private boolean hasSlot(int sourceSlot) {
         return migrations == null || migrations.coversSlot(sourceSlot);
     }
@@ -142,6 +154,8 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
                 needNoRepair.add(key); // the stream of its new shard has brought the whole key
             }
         }
+        // If the shard's primary reports that it owns or imports the slot, the slot is arriving and has not left. Its
+        // keys stay suspect.
         if (migrations != null && !needNoRepair.isEmpty()) {
             BitSet ownedOrImporting = migrations.takeover().readOwnView().ownedOrImporting();
             needNoRepair.removeIf(
@@ -175,8 +189,8 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     }
 
     /**
-     * Finds hashes whose suspect fields the source lacks too. They need no repair: if the fields ever existed, the stream says what became
-     * of them.
+     * For some hashes, only certain fields are suspect. Returns the hashes for which the source lacks all of those fields too. They need no
+     * repair: if the fields ever existed, the stream contains their removal.
      */
     private Set<DatabaseKey> findHashesWithFieldsMissingAtSource(List<DatabaseKey> keys) throws InterruptedException {
         List<DatabaseKey> hashes =
@@ -195,6 +209,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         }
     }
 
+    /** Drops a pending value if the stream uses its key after the offset of the read. The key stays suspect, and is read again. */
     @Override
     public void onKeyChanged(int database, byte[] key) {
         pendingValues.computeIfPresent(
@@ -244,7 +259,10 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         release();
     }
 
-    /** Removes the repaired keys from the stored set. Until then a restart would repair them again, which does no harm. */
+    /**
+     * Counts the repair in the shard's progress record, and removes the repaired keys from the stored set. Until then a restart would
+     * repair them again, which does no harm.
+     */
     private void persistRepairs() throws RetryLaterException, InterruptedException {
         repaired.removeIf(suspectKeys::contains);
         recordWriter.write(recordWriter.record().withRepairCounted());
@@ -255,6 +273,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
 
     private void writeValues(List<SourceReader.Value> batch) throws RetryLaterException, InterruptedException {
         if (!leftoversRemoved) {
+            // Delete the partly built large values of an earlier attempt.
             writer.removeLeftovers(this::hasSlot);
             leftoversRemoved = true;
         }

@@ -88,6 +88,10 @@ final class KeyTranslator {
         }
     }
 
+    /**
+     * Checks keys written in one database against the databases merged with it. A key in both is a conflict that the user must resolve. A
+     * key that is now only in the other database could be overwritten by this write, so a new full copy is needed.
+     */
     private void requireNoCollision(int database, List<byte[]> keys) throws RetryLaterException, InterruptedException {
         for (int otherDatabase : selection.mergedWith(database)) {
             List<byte[]> inOtherDatabase = source.existingKeys(otherDatabase, keys);
@@ -104,7 +108,7 @@ final class KeyTranslator {
         }
     }
 
-    /** As {@link SourceReader#read}, but it takes and returns the target's databases and names. */
+    /** Reads the current values of keys from the source. The keys are given and returned with the target's databases and names. */
     List<SourceReader.Value> read(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
         if (selection.mapping().isIdentity()) {
             return source.read(keys);

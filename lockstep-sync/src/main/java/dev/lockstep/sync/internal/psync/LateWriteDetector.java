@@ -42,7 +42,7 @@ final class LateWriteDetector {
         this.suspectKeys = suspectKeys;
     }
 
-    /** Enables the detection, for the rest of the session, once the latency is high. */
+    /** Enables the detection, until the next reconnect, if the latency is high or the table was already filled before a reconnect. */
     void enableIfHighLatency() throws RetryLaterException, InterruptedException {
         if (!enabled && (table.isScanned() || session.latencies().isHigh())) {
             long localMillis = session.context().wallClockMillis().getAsLong();
@@ -66,14 +66,18 @@ final class LateWriteDetector {
         table.markScanned();
     }
 
-    /** @param expireAtMillis at which the key expires in the target; negative if it does not */
+    /**
+     * Remembers a key's expiry time in the target.
+     *
+     * @param expireAtMillis the epoch time; negative if the key does not expire
+     */
     void recordExpiry(DatabaseKey key, long expireAtMillis) {
         if (enabled) {
             table.put(key.database(), key.name(), expireAtMillis, targetNowMillis());
         }
     }
 
-    /** The target has executed these commands, in this order. */
+    /** Checks commands that the target has just executed, in this order. */
     void onCommitted(List<TargetCommand> commands) throws InterruptedException {
         if (enabled) {
             long targetNowMillis = targetNowMillis();
@@ -86,6 +90,10 @@ final class LateWriteDetector {
         }
     }
 
+    /**
+     * Marks each key of the command as suspect if its remembered expiry time has passed, unless the command overwrites the whole key. Then
+     * updates the remembered time.
+     */
     private void track(ReplicatedCommand command, RespCommand args, int database, long targetNowMillis)
             throws InterruptedException {
         int[] keyIndexes = command.keyPositions().indexesOrEmpty(args);
@@ -113,8 +121,8 @@ final class LateWriteDetector {
     }
 
     /**
-     * Marks a key as suspect, unless the source refuses reads of single keys, in which case each suspect key would force a full copy. The
-     * first call tests that.
+     * Marks a key as suspect. The first call tests whether the source allows reading single keys. If it does not, no key is marked, because
+     * each suspect key would force a new full copy.
      */
     private void markSuspect(DatabaseKey key) throws InterruptedException {
         if (!hasTriedToRead) {

@@ -36,12 +36,18 @@ import org.jspecify.annotations.Nullable;
 public final class PsyncCopier implements SourceCopier {
 
     private final ServerAccess source;
+    /** Detects that the application has moved to another primary than the one being copied. */
     private final AbandonmentWatcher abandonment;
+
     private final CopyContext context;
     private final CopyEvents events;
     private final PsyncSourceFactory psync;
     private final Path spoolRoot;
     private final List<ShardCopy> shardCopies = new CopyOnWriteArrayList<>();
+    /**
+     * For a cluster source, a thread that adds and removes shards. It calls {@code restartAll} once the order between the streams is marked
+     * as lost.
+     */
     private final ShardSupervisor supervisor;
     /** Tracks which shard's replication stream covers (carries the writes of) each slot, to order the streams while slots migrate. */
     private volatile SlotCoverage coverage = new SlotCoverage();
@@ -64,7 +70,7 @@ public final class PsyncCopier implements SourceCopier {
         this.supervisor = new ShardSupervisor(this, source, context);
     }
 
-    /** Starts the copies of all shards from the target's records. */
+    /** Starts the copies of all shards. Each resumes from its numbered progress record in the target, if it has one. */
     public void start(List<ShardRecord> records) {
         maxShardNumber =
                 records.stream().mapToInt(ShardRecord::shardNumber).max().orElse(0);
@@ -73,6 +79,8 @@ public final class PsyncCopier implements SourceCopier {
         if (mismatchReason == null) {
             startShards(numbers);
         } else if (source.isSharded()) {
+            // The records do not match the current shards. This makes the supervisor start a new full copy of all
+            // shards.
             coverage.markOrderLost(mismatchReason);
         } else {
             throw new SyncException("The target was copied to from another source: " + mismatchReason
@@ -161,7 +169,10 @@ public final class PsyncCopier implements SourceCopier {
         copy.start();
     }
 
-    /** Lets the barrier open although no shard waits at it, so that a later full copy depends on no other shard. */
+    /**
+     * Opens the barrier if all shards are ready. The barrier opens only when it is polled, and shards that resume their streams never wait
+     * at it. Left closed, it would make a later full copy of one shard depend on the others.
+     */
     void pollBarrier() {
         barrier.pollPendingShards();
     }

@@ -32,14 +32,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Copies one source shard on its own thread: a full copy if needed, then its replication stream, until it is stopped. The data comes from
- * the spool, an on-disk buffer. Each session runs until a failure, and the next one resumes from the record in the target. The phases are:
+ * Copies one source shard on its own thread until it is stopped: first a snapshot if needed (the full copy), then the replication stream.
+ * The data comes from the spool, an on-disk buffer. A session runs until a failure, and the next session resumes from the shard's progress
+ * record in the target. That record has one of these phases:
  *
  * <ul>
- *   <li>COPY to CATCH_UP: the snapshot has been copied, and the keys that it lacks are removed.
- *   <li>CATCH_UP or BEHIND to LIVE: the copy has caught up; see {@link LiveDecision}.
- *   <li>Any to DIVERGED: a key that is known to differ cannot be copied by itself.
- *   <li>Any to COPY: the source or the spool cannot continue from the target's offset, or the target has diverged.
+ *   <li>COPY: the snapshot is being copied, and the target's keys that it lacks are removed. A copy returns here if the source or the spool
+ *       cannot continue from the target's offset, or after DIVERGED.
+ *   <li>CATCH_UP: the snapshot has been copied, and the stream is being applied.
+ *   <li>LIVE: the copy has caught up.
+ *   <li>BEHIND: the copy lags, or has yet to restore the expiry times that it postponed while lagging.
+ *   <li>DIVERGED: the target differs in a way that copying single keys cannot repair.
  * </ul>
  */
 final class ShardCopy extends CopyThread {
@@ -49,21 +52,25 @@ final class ShardCopy extends CopyThread {
     private final int shardNumber;
     private final String shard;
     private final ServerAccess sourceAccess;
+    /** Detects that the application has moved to another primary. A flush of the abandoned server must not reach the target. */
     private final AbandonmentWatcher abandonment;
+
     private final ShardReceiver receiver;
     private final CopyContext context;
     private final ShardProgress progress;
     private final SourceReader reader;
+    /** The keys that may differ in the target, and must be copied again. */
     private final SuspectKeys suspectKeys;
     /** Keeps a full copy from writing until the snapshots of all shards have been checked. */
     private final SnapshotCheckBarrier barrier;
 
+    /** The expiry times written to the target, used to detect writes that arrive after their key has expired. */
     private final ExpiryTable expiries;
 
     /** Which shard's stream carries the writes of each slot. Null if the source is not a cluster. */
     private final @Nullable SlotCoverage coverage;
 
-    /** Why the target is known to differ, until that has been written there. */
+    /** Why the target is known to differ; null if it is not, or once DIVERGED has been recorded in the target. */
     private final AtomicReference<@Nullable String> divergenceReason = new AtomicReference<>();
 
     /** What the full copy waits for at the barrier; empty if it does not wait. */
@@ -150,7 +157,8 @@ final class ShardCopy extends CopyThread {
     }
 
     SyncProgress.Lane progress() {
-        // Right after a start no stream has arrived, so only the primary's offset shows the lag.
+        // Right after a start no stream has arrived, so only the primary's offset shows the lag. That offset is usable
+        // only if the primary's replication ID (history) is that of the stream.
         Position sourcePosition = ShardNodes.position(sourceAccess.shard(shard));
         boolean hasOtherReplicationId =
                 sourcePosition != null && !sourcePosition.history().equals(receiver.replicationId());
@@ -223,6 +231,7 @@ final class ShardCopy extends CopyThread {
             try {
                 resume(session, record, nodes);
             } catch (RetryLaterException e) {
+                // If an oversized write may have broken the connection, name its key in the failure.
                 throw primaries.attributeToLargeWrite(e);
             } catch (DivergenceException e) {
                 divergenceReason.compareAndSet(null, e.getMessage());
@@ -240,8 +249,8 @@ final class ShardCopy extends CopyThread {
         } finally {
             forbidInterrupt();
             if (coverage != null) {
-                // Until the next session, the applied offset is unknown (-1), and expiry times count as extended
-                // (true).
+                // Until the next session, other shards must assume that the applied offset is unknown (-1), and that
+                // this shard's keys may have postponed expiry times (true).
                 coverage.setAppliedOffset(shardNumber, -1, true);
             }
         }
@@ -279,14 +288,20 @@ final class ShardCopy extends CopyThread {
         SlotMigrationCoordinator migrations = coverage == null
                 ? null
                 : new SlotMigrationCoordinator(session, recordWriter, coverage, nodes, this::isStopped);
-        // Null if the source is not a cluster, or if this is a new shard that has no slots yet.
+        // Handles the slots that migrate to this shard. Null if the source is not a cluster, or if this is a new shard
+        // that has no slots yet. A snapshot must wait: for an established shard until none of its slots moves, and for
+        // a new shard until no atomic slot import runs.
         SlotTakeover takeover = migrations == null || ownedSlots().isEmpty() ? null : migrations.takeover();
         if (takeover != null && (stored == null || stored.phase() == ShardRecord.Phase.DIVERGED)) {
             takeover.checkSlotsStable(); // before the source makes a snapshot
         } else if (migrations != null && stored == null) {
             migrations.takeover().checkNoImport();
         }
+        // From here until the stream is followed, a stop may interrupt the thread, because the next session can resume
+        // at any point.
         allowInterrupt();
+        // A checkpoint is the stream offset that one target slot has applied. The receiver gets the highest, or -1 if
+        // there is none.
         Map<Integer, Long> checkpoints = stored == null ? Map.of() : store.readCheckpoints(stored);
         ShardReceiver.Resumed resumed = receiver.resume(
                 stored,
@@ -304,11 +319,13 @@ final class ShardCopy extends CopyThread {
                 if (takeover != null) {
                     takeover.checkSlotsStable();
                 }
+                // Have the target's current keys listed, so that those which the snapshot lacks can be deleted.
                 fullCopy.requestPreexistingKeys();
                 checkSnapshot(session, generation, stored);
                 fullCopy.begin(recordWriter, suspectKeys);
                 expiries.clear();
             } else {
+                // This shard needs no new snapshot, so the other shards need not wait for one.
                 barrier.onStreamResumed(shardNumber, () -> receiver.isStreaming() || receiver.isSpoolFull());
             }
             receiver.activate(generation);
@@ -317,6 +334,8 @@ final class ShardCopy extends CopyThread {
                 migrations.setGeneration(generation);
             }
             if (recordWriter.phase() == ShardRecord.Phase.COPY) {
+                // Copy all keys of a non-cluster source (null), or the slots of an established shard. A new shard
+                // copies the slots that it owns or imports, and must still have them afterwards.
                 if (migrations == null || takeover != null) {
                     fullCopy.run(recordWriter, migrations == null ? null : ownedSlots());
                 } else {
@@ -358,14 +377,15 @@ final class ShardCopy extends CopyThread {
             throws RetryLaterException, InterruptedException {
         SlotView slots = migrations.takeover().awaitOtherShards();
         if (recordWriter.record().snapshotPosition() == 0 && !slots.owned().isEmpty()) {
-            // After it has moved whole slots at once, Redis does not replicate the removal of their keys.
-            // So the target still has them all, although the new owner may have deleted some since.
+            // After an atomic slot migration, Redis does not replicate the removal of the slots' keys. So the target
+            // still has them all, although the new owner may have deleted some since. Delete them in all databases
+            // (-1).
             new TargetSweep(session.primaries(), slots.owned(), context.selection()).deleteAll(-1);
         }
         return slots.ownedOrImporting();
     }
 
-    /** The slots that the shard's stream covers now; all if the source has none. */
+    /** The slots whose writes this shard's stream currently carries; all slots if the source is not a cluster. */
     private BitSet ownedSlots() {
         return coverage == null ? SlotSets.all() : coverage.slots(shardNumber);
     }

@@ -30,10 +30,12 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Copies the snapshot of one source shard, and removes the target's keys that the snapshot lacks. Confined to one thread.
+ * Copies the snapshot of one source shard, and removes the target's keys that the snapshot lacks. Its position is saved in the shard's
+ * progress record in the target, so that an interrupted copy can resume. Confined to one thread.
  *
- * <p>The snapshot is read from a {@link Generation}: a snapshot buffered on disk, with the replication stream that follows it. Keys are
- * written with extended expiry times, so the expiring keys are listed in order to restore their times later.
+ * <p>The snapshot is read from a {@code Generation}: a snapshot buffered on disk, with the replication stream that follows it. Expiry times
+ * are postponed, so that no key expires in the target before the stream can renew it. This class lists the expiring keys, so that their
+ * true times can be restored later.
  */
 final class ShardFullCopy implements AutoCloseable {
 
@@ -64,9 +66,11 @@ final class ShardFullCopy implements AutoCloseable {
     /** Records in the target that a new full copy has begun. The snapshot must have passed the {@link SnapshotChecks}. */
     void begin(ShardRecordWriter recordWriter, SuspectKeys suspectKeys)
             throws RetryLaterException, InterruptedException {
+        // With --existing wipe, the target is emptied only now, just before the first write.
         context.pendingWipe().runIfPending(session.primaries());
         session.evictions().recordBaseline();
         StreamStart origin = generation.origin();
+        // The zeros are the stream's selected database, the position in the snapshot, and the count of key repairs.
         ShardRecord initialRecord = new ShardRecord(
                 session.shardNumber(),
                 context.newCopyId(),
@@ -89,9 +93,9 @@ final class ShardFullCopy implements AutoCloseable {
     }
 
     /**
-     * Copies the snapshot from the position that the shard's record has.
+     * Copies the snapshot, starting at the position saved in the shard's record, and then sets the record's phase to CATCH_UP.
      *
-     * @param ownSlots the slots whose keys are copied; null if the source has no slots
+     * @param ownSlots the slots whose keys are copied; null if the source is not a cluster
      */
     void run(ShardRecordWriter recordWriter, @Nullable BitSet ownSlots)
             throws RetryLaterException, InterruptedException, IOException {
@@ -101,6 +105,7 @@ final class ShardFullCopy implements AutoCloseable {
         if (snapshot == null) {
             throw new IllegalStateException("The snapshot is gone before it was carried over");
         }
+        // Delete the partly built large values of an earlier attempt.
         new LargeValueWriter(session.primaries(), context.selection())
                 .removeLeftovers(session.slots().get()::get);
         SnapshotCopier copier = new SnapshotCopier(
@@ -116,8 +121,8 @@ final class ShardFullCopy implements AutoCloseable {
         boolean isTargetEmpty = (preexisting != null && preexisting.isComplete())
                 ? preexisting.isEmpty()
                 : session.sweep().isKnownEmpty();
-        // A source that is not a cluster (ownSlots is null) needs no list: one scan of the target finds its expiring
-        // keys.
+        // List the expiring keys only if exactly the shard's current slots are copied. A source that is not a cluster
+        // (ownSlots is null) needs no list: one scan of the target finds its expiring keys.
         listsExpiringKeys = session.slots().get().equals(ownSlots);
         Observer observer = new Observer(
                 copier, snapshot, recordWriter, ownSlots, isTargetEmpty ? null : context.newBoundedKeySet());
@@ -138,8 +143,8 @@ final class ShardFullCopy implements AutoCloseable {
         if (preexistingRequest != null) {
             preexistingRequest.close();
         }
-        // Function libraries are reconciled only if this process is the target's sole writer, since another copy or
-        // process may have loaded some.
+        // Remove the target's function libraries that no shard has, but only if this process is the target's sole
+        // writer. Otherwise another named copy, or another process (member) of this copy, may have loaded them.
         if (!context.metadataKeys().isNamed() && context.options().member.isOnly()) {
             context.libraries()
                     .onSnapshotCopied(
@@ -170,7 +175,9 @@ final class ShardFullCopy implements AutoCloseable {
         }
     }
 
-    /** The keys of the snapshot that expire. The list is not complete unless {@link #run} has read them. */
+    /**
+     * Returns the list of the snapshot's expiring keys. If {@code run} has not filled it, it is closed first, which marks it as incomplete.
+     */
     ExpiringKeys expiringKeys() {
         if (!listsExpiringKeys) {
             expiringKeys.close();
@@ -233,6 +240,7 @@ final class ShardFullCopy implements AutoCloseable {
             return isCopied;
         }
 
+        /** Returns whether the key is in a copied slot. If so, remembers it as a key that must not be deleted from the target. */
         private boolean collect(int database, ByteBuffer key) {
             // Leftover keys of a slot that the shard does not own are not its data.
             boolean isInOwnSlot = ownSlots == null || ownSlots.get(KeySlot.of(key));
@@ -247,6 +255,8 @@ final class ShardFullCopy implements AutoCloseable {
         public void onLibrary(byte @Nullable [] code) throws RetryLaterException, InterruptedException {
             libraries.add(code == null ? null : FunctionLibraries.parseName(new String(code, StandardCharsets.UTF_8)));
             if (code != null) {
+                // In a shared target, this throws rather than replace a different library of the same name that this
+                // copy did not load.
                 SharedLibraries.claimLibrary(session.primaries(), code);
             }
         }

@@ -57,10 +57,13 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
     record Resumed(ResumeDecision decision, Generation generation) {}
 
     /**
-     * Resumes from the target's record: see {@link ResumeDecision}.
+     * Chooses the generation from which the copy continues, and starts the replication connection. In order of preference, the copy
+     * continues the spooled stream, requests the stream from the target's offset, finishes a partly copied snapshot, starts over with the
+     * spooled snapshot, or requests a new snapshot.
      *
-     * @param record null if the target has none
-     * @param maxAppliedOffset how far any slot of the target has come in the stream since that record's full copy began; -1 if none has
+     * @param record the shard's progress record in the target; null if there is none
+     * @param maxAppliedOffset the highest stream offset that any target slot has applied since that record's snapshot; -1 if none has
+     *     applied anything
      */
     Resumed resume(@Nullable ShardRecord record, long maxAppliedOffset)
             throws IOException, RetryLaterException, InterruptedException {
@@ -100,6 +103,10 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
         return awaitSnapshot();
     }
 
+    /**
+     * Returns whether the spool has the stream from the record's offset, which snapshot it has, and whether the source has already refused
+     * to continue the stream that the target followed.
+     */
     private ResumeDecision.SpoolState spoolState(@Nullable ShardRecord record, @Nullable Generation current) {
         Generation former = refusedGeneration;
         boolean wasRefused =

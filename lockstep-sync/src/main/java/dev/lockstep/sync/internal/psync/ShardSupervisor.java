@@ -17,8 +17,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Supervises the copies of a Redis Cluster's shards: starts one for each new shard, and restarts all when slot migrations have made the
- * order between their replication streams unknown. Runs on its own thread.
+ * Supervises the copies of a Redis Cluster's shards, on its own thread. It starts a copy for each new shard, and removes the copies of
+ * shards that have left.
+ *
+ * <p>When a slot migrates, the old owner's commands must reach the target before the new owner's. If the copies can no longer establish
+ * that order, this class deletes their progress records in the target, waits until no slot moves, and restarts all of them from new
+ * snapshots.
  *
  * <p>If several processes (members) share the copy, it considers only this member's slots.
  */
@@ -60,6 +64,8 @@ final class ShardSupervisor {
                 if (orderLostReason != null) {
                     startOver(orderLostReason);
                 }
+                // The initial snapshots wait at a barrier until all shards are ready. Polling lets it open even if no
+                // shard is waiting.
                 copier.pollBarrier();
                 startNewShards();
                 retireEmptyShards();
@@ -80,8 +86,8 @@ final class ShardSupervisor {
         if (shards.stream().allMatch(copier::isCopying)) {
             return;
         }
-        // One of several members copies only a few shards, so it queries the other shards only while one of its slots
-        // is migrating.
+        // Finding a shard that only imports slots takes a query to that shard. A sole process always queries. A member
+        // copies only a few shards, so it queries the others only while one of its own slots is migrating.
         boolean mayBeImporting = context.options().member.isOnly();
         for (Shard shard : shards) {
             mayBeImporting = mayBeImporting || (!shard.slots().isEmpty() && hasMovingSlots(shard));
@@ -98,7 +104,10 @@ final class ShardSupervisor {
         return view != null && !view.slots().isStable();
     }
 
-    /** Null if the shard cannot be asked. */
+    /**
+     * Reads a shard's slots and replication offset from its primary. On failure, drops the connections, which reopen on demand, and returns
+     * null.
+     */
     private SourceNodes.@Nullable SlotsAtPosition readSlots(String shard) throws InterruptedException {
         try {
             return nodes.readSlots(shard);

@@ -29,10 +29,10 @@ final class SlotCoverage {
     private static final class ShardState {
         final String shardName;
         BitSet slots;
-        /** The slots that it has given to other shards. */
+        /** The slots that this shard has held, and that other shards have taken over since. */
         final BitSet transferredSlots = new BitSet();
 
-        /** The offset that it had applied when it last gave slots away. */
+        /** This shard's applied offset when another shard last took over slots from it; -1 if that never happened. */
         long lastTransferOffset = -1;
 
         long appliedOffset = -1;
@@ -110,7 +110,7 @@ final class SlotCoverage {
         return state;
     }
 
-    /** Assigns slots to a shard. */
+    /** Makes a shard the holder of these slots, and records them as transferred at their previous holders. */
     synchronized void transfer(BitSet slots, int toShard) {
         states.values().forEach(state -> {
             if (state.slots.intersects(slots)) {
@@ -153,7 +153,7 @@ final class SlotCoverage {
         }
     }
 
-    /** Whether the expiry times that a shard's copy has written may have grace. */
+    /** Whether the keys that a shard's copy has written may still have extended expiry times. */
     synchronized boolean delaysExpiry(int shardNumber) {
         return stateOf(shardNumber).delaysExpiry;
     }

@@ -14,19 +14,29 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * Holds back a source shard's units (commands or transactions) on migrating slots until the previous owner's earlier commands have been
- * applied. A slot's holder is the shard whose replication stream currently covers it. Confined to one thread.
+ * Keeps the writes to a migrating slot in order while a Redis Cluster is copied. Each source shard's replication stream is applied by its
+ * own thread. When a key moves from shard A to shard B, A's stream deletes it and B's stream restores it. If B's thread ran ahead, A's
+ * deletion would remove the key from the target. So B's gate blocks B's units (commands or transactions) on that slot until A's earlier
+ * commands have been applied. Confined to one thread.
+ *
+ * <p>A slot's <em>owner</em> is the shard that serves it in the cluster right now. Its <em>holder</em> is the shard from whose stream the
+ * copy currently takes the slot's writes. The holder lags behind the owner: B becomes the holder only when the migration is complete and
+ * A's commands have been applied.
  */
 final class SlotGate {
 
     private static final long LONG_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final int shardNumber;
+    /** The holder of each slot, shared by the threads of all shards. */
     private final SlotCoverage coverage;
+
     private final KeySelection selection;
     private final SourceNodes nodes;
     private final LongSupplier nanoClock;
+    /** Waits for the threads of other shards, and makes this shard the holder of the slots that have migrated to it. */
     private final SlotTakeover takeover;
+
     private final SlotImports imports;
 
     private final Supplier<Latencies> latencies;
@@ -44,11 +54,15 @@ final class SlotGate {
         this.latencies = session::latencies;
     }
 
+    /** Returns the handler of atomic slot migrations, which move whole slots at once. The gate only hands it to the caller. */
     SlotImports imports() {
         return imports;
     }
 
-    /** Whether a unit touches only slots that the shard's stream covers, or that other processes copy. */
+    /**
+     * Whether a unit can bypass the gate: it has no flush, and each of its keys is in a slot that this shard holds or that this process
+     * does not copy.
+     */
     boolean usesOnlyOwnSlots(ReplicationUnit unit) {
         for (int i = 0; i < unit.commandCount(); i++) {
             ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
@@ -77,10 +91,10 @@ final class SlotGate {
     }
 
     /**
-     * Waits until a unit on another shard's slots may be applied; the caller has applied everything before it.
+     * Waits until a unit that cannot bypass the gate may be applied. The caller must have applied all earlier units.
      *
      * @return false if the unit must be skipped
-     * @throws SlotsMovedException if its order relative to the other streams is unknown
+     * @throws SlotsMovedException if the unit's order relative to the other streams is unknown, which forces a new full copy
      */
     boolean awaitAdmission(ReplicationUnit unit) throws RetryLaterException, InterruptedException {
         long startNanos = nanoClock.getAsLong();
@@ -100,6 +114,9 @@ final class SlotGate {
             if (command == null) {
                 continue;
             }
+            // A flush empties the slots that the shard owned when it ran. These are known only if no slot is moving,
+            // and the shard holds exactly the slots that it owns. readOwnView() queries the shard's primary for its
+            // slots.
             if (isFlush(command) && !MovedSlotDecision.mayFlush(takeover.readOwnView(), coverage.slots(shardNumber))) {
                 throw new SlotsMovedException("source shard " + coverage.shardName(shardNumber)
                         + " was flushed while slots were on their way");
@@ -110,8 +127,12 @@ final class SlotGate {
             }
         }
         slots.removeIf(slot -> !selection.hasSourceSlot(slot));
-        // Deletions in slots that the shard has given up only remove leftovers, and are decided separately. Null means
-        // that this case does not apply.
+        // A unit that only deletes keys, in slots that another shard has taken over from this shard, has three
+        // outcomes.
+        // SKIP: it comes after the takeover, and only cleans up keys that were left behind.
+        // ORDER_UNKNOWN: it had been applied before the takeover, and is being replayed because the target lost that
+        // write. By now it could delete the new holder's keys.
+        // Null: a slot is migrating back, so the unit is treated like any other.
         MovedSlotDecision removal = onlyDeletes
                         && slots.stream().allMatch(slot -> coverage.hasTransferred(shardNumber, slot))
                 ? MovedSlotDecision.ofRemoval(
@@ -123,6 +144,8 @@ final class SlotGate {
         if (removal == MovedSlotDecision.SKIP) {
             return false;
         }
+        // For the slots that other shards hold, wait until their threads have applied their streams up to their
+        // primaries' current offsets.
         slots.removeIf(slot -> coverage.holder(slot) == shardNumber);
         takeover.awaitOrder(slots, unit.endOffset());
         return !isStaleRestore(unit);
@@ -143,7 +166,7 @@ final class SlotGate {
                 && nodes.hasKey(coverage.shardName(holder), args.bytes(1));
     }
 
-    /** Whether the last admission took so long that the copy now lags. */
+    /** Whether the last {@code awaitAdmission} took over a second longer than network latency explains, so that the copy now lags. */
     boolean hasWaitedLong() {
         return lastWaitNanos
                 > LONG_WAIT_NANOS

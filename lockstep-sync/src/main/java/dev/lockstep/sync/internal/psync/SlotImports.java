@@ -13,8 +13,9 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Handles atomic slot imports into one source shard, by rewriting the units (commands or transactions) of its replication stream. Confined
- * to one thread.
+ * Lets the copy of one source shard follow atomic slot migrations (CLUSTER SYNCSLOTS) into that shard, by rewriting the units (commands or
+ * transactions) of its replication stream. Such a migration is called an import or a move here. Its start and end appear in the stream as
+ * marker commands. Confined to one thread.
  */
 final class SlotImports {
     /* While slots move from shard A to shard B, A still serves them, and its stream has their writes. Between two markers, B replicates
@@ -43,18 +44,26 @@ final class SlotImports {
         Outcome awaitOutcome(String importName, ReplicationUnit startUnit)
                 throws RetryLaterException, InterruptedException, IOException;
 
-        /** Waits until the shard's stream covers the slots. */
+        /**
+         * Waits until the previous owner's commands on these slots have been applied. From then on, their writes are taken from this
+         * shard's stream.
+         */
         void takeOver(BitSet slots) throws RetryLaterException, InterruptedException;
 
-        /** Whether the shard's stream covers a slot. */
+        /** Whether the slot's writes are currently taken from this shard's stream. */
         boolean coversSlot(int slot);
 
-        /** Whether it extends expiry times by a grace period, as it does while it lags. */
+        /**
+         * Whether the copy is postponing expiry times, as it does while it lags, so that keys do not expire before their later commands
+         * arrive.
+         */
         boolean delaysExpiry();
     }
 
     private final ImportCallbacks callbacks;
-    /** The moves that have begun and not ended, each with the slots whose commands are skipped. */
+    /**
+     * The running imports by name, each with the slots whose commands are skipped: all its slots if it is going to fail, otherwise none.
+     */
     private final Map<String, BitSet> skippedSlotsByImport = new HashMap<>();
     /** The slots of failed moves. Valkey replicates the removal of what it had imported. */
     private final BitSet failedSlots = new BitSet();
@@ -94,7 +103,9 @@ final class SlotImports {
         return rewritten;
     }
 
-    /** The latest offset from which a later session may read the stream, if the target has everything up to the given one. */
+    /**
+     * Returns the offset from which to resume after a reconnect: the applied offset, or the start of an import that is only partly applied.
+     */
     long resumeOffset(long appliedOffset) {
         return appliedOffset < importEndOffset ? Math.min(appliedOffset, importStartOffset) : appliedOffset;
     }
@@ -104,11 +115,14 @@ final class SlotImports {
      */
     private RespCommand replacement(SlotImportEvent event, ReplicationUnit unit)
             throws RetryLaterException, InterruptedException, IOException {
+        // A success marker or a progress marker (OTHER) can be handled only if the import's start was seen. LEAVING
+        // concerns slots that this shard exports.
         boolean canFollow = switch (event.kind()) {
             case BEGUN, LEAVING -> true;
             case SUCCEEDED -> skippedSlotsByImport.remove(event.name()) != null;
             case FAILED -> {
-                skippedSlotsByImport.remove(event.name()); // if the start was missed, SlotGate has checked its commands
+                // if the start was missed, its commands were ordered as in a normal migration
+                skippedSlotsByImport.remove(event.name());
                 yield true;
             }
             case OTHER -> !skippedSlotsByImport.isEmpty();
@@ -146,6 +160,7 @@ final class SlotImports {
         return event.flushCommand();
     }
 
+    /** Whether the command belongs to a failed import: it is either imported data, or the later deletion of that data. */
     private boolean isSkipped(RespCommand args) {
         ReplicatedCommand command = failedSlots.isEmpty() ? null : ReplicatedCommand.of(args);
         int[] keys = command == null ? new int[0] : command.keyPositions().indexesOrEmpty(args);

@@ -12,8 +12,9 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Connects one source shard's copy to the {@link SlotCoverage}, which orders the shards' replication streams while slots migrate. It keeps the
- * copy's health checks and progress reports going while a command waits for another shard. Confined to one thread.
+ * Wires one source shard's copy to the classes that keep writes in order while slots migrate: the old owner's commands must reach the
+ * target before the new owner's. It implements their callbacks, and keeps health checks and progress reports going while the copy waits for
+ * another shard. Confined to one thread.
  *
  * <p>"Grace" is the extension of expiry times that a lagging copy writes, and removes once it has caught up.
  */
@@ -21,9 +22,15 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks, 
 
     private final CopySession session;
     private final ShardRecordWriter recordWriter;
+    /**
+     * Shared by all shards: each copy's applied offset, and each slot's holder (the shard from whose stream the slot's writes are taken).
+     */
     private final SlotCoverage coverage;
+    /** Waits for a slot's previous holder, and then makes this shard the holder. */
     private final SlotTakeover takeover;
+    /** Blocks this shard's commands on slots that another shard still holds. */
     private final SlotGate slotGate;
+
     private final BooleanSupplier isStopped;
     // Null until set: the generation (the buffered snapshot and stream) once the copy has resumed, and the others once
     // it applies the stream.
@@ -54,6 +61,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks, 
         return takeover;
     }
 
+    /** Reads ahead in the buffered stream until it shows whether an atomic slot import has succeeded or failed. */
     @Override
     public SlotImports.Outcome awaitOutcome(String importName, ReplicationUnit startUnit)
             throws RetryLaterException, InterruptedException, IOException {
@@ -89,7 +97,8 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks, 
         session.checkHealth(generation);
         publishProgress();
         if (applier != null && generation != null) {
-            // The awaited shard may need the shared memory for large commands.
+            // Give up the right to exceed the shared memory limit for a large command, since the awaited shard may
+            // need it.
             applier.releaseOverLimit();
             // The lag grows while the copy waits.
             session.progress()
@@ -119,6 +128,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks, 
         return planner == null || planner.delaysExpiry();
     }
 
+    /** Adds the slots to the shard's progress record in the target, and schedules the removal of any grace from their keys. */
     @Override
     public void onSlotsGained(BitSet slots, boolean mayHaveGrace) throws RetryLaterException, InterruptedException {
         recordWriter.addSlots(slots, mayHaveGrace);

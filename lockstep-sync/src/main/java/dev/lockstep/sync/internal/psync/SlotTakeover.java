@@ -15,8 +15,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes over the slots that migrate to one source shard, once the copy of their previous holder has applied all earlier commands on them. A
- * slot's holder is the shard whose replication stream currently covers it. Confined to one thread.
+ * Takes over the slots that migrate to one source shard while a Redis Cluster is copied. Each shard's replication stream is applied by its
+ * own thread (the shard's copy). The old shard's commands on a slot must be applied first, or an old deletion could remove a new value.
+ * Confined to one thread.
+ *
+ * <p>A slot's <em>owner</em> serves it in the cluster right now. Its <em>holder</em> is the shard whose stream <em>covers</em> it, that is,
+ * from whose stream its writes are currently taken. A takeover has three steps:
+ *
+ * <ol>
+ *   <li>Read the <em>views</em>: the slots that this shard's and the holders' primaries report, and the holders' offsets.
+ *   <li>Wait until the holders' copies have applied those offsets.
+ *   <li>Become the holder of each slot whose migration both sides report as complete ({@code TAKE_OVER}).
+ * </ol>
+ *
+ * <p>If the views do not show a slot moving from its holder to this shard ({@code ORDER_UNKNOWN}), a command on that slot causes a
+ * {@code SlotsMovedException}, which forces a new full copy.
  */
 final class SlotTakeover {
 
@@ -31,10 +44,10 @@ final class SlotTakeover {
         /** Throws if the copy must stop. */
         void checkHealth() throws RetryLaterException, InterruptedException;
 
-        /** The offset up to which its stream has been received. */
+        /** The offset up to which the shard's stream has been received. */
         long receivedOffset();
 
-        /** Whether it extends expiry times by a grace period, as it does while it lags. */
+        /** Whether the copy extends expiry times by a grace period, as it does while it lags. */
         boolean delaysExpiry();
 
         /**
@@ -46,7 +59,9 @@ final class SlotTakeover {
     }
 
     private final int shardNumber;
+    /** The holder of each slot and the applied offset of each copy, shared by all shards. */
     private final SlotCoverage coverage;
+
     private final SourceNodes nodes;
     private final LongSupplier nanoClock;
     private final TakeoverCallbacks callbacks;
@@ -80,6 +95,7 @@ final class SlotTakeover {
         if (offset <= admittedOffset && slots.stream().allMatch(admittedSlots::get)) {
             return;
         }
+        // The holders' offsets are read after this point, so one wait admits everything that has been received so far.
         long receivedOffset = callbacks.receivedOffset();
         MovedSlotDecision.Views views = readViews(slots);
         for (int slot : slots) {
@@ -135,7 +151,9 @@ final class SlotTakeover {
         }
     }
 
-    /** Asks the shard's primary, and the primaries of the shards that held the slots which it owns or imports. */
+    /**
+     * Reads the views of this shard's primary, and of the holders of {@code moreSlots} and of the slots that this shard owns or imports.
+     */
     private MovedSlotDecision.Views readViews(Set<Integer> moreSlots) throws RetryLaterException, InterruptedException {
         callbacks.checkHealth();
         SlotView ownView = readOwnView();
@@ -175,7 +193,9 @@ final class SlotTakeover {
         }
     }
 
-    /** After a failover the awaited offsets may belong to another replication ID. */
+    /**
+     * Throws if a holder's replication ID ({@code history()}) has changed. After such a failover, the awaited offset may never be reached.
+     */
     private void requireSameReplicationIds(MovedSlotDecision.Views views)
             throws RetryLaterException, InterruptedException {
         for (Map.Entry<Integer, SourceNodes.SlotsAtPosition> each :
@@ -210,6 +230,8 @@ final class SlotTakeover {
         if (!gained.isEmpty()) {
             callbacks.onSlotsGained(gained, mayHaveGrace);
             coverage.transfer(gained, shardNumber);
+            // The gained keys may have grace, but this copy is writing true times. Reconnect, so that it catches up
+            // again and removes the grace.
             if (mayHaveGrace && !callbacks.delaysExpiry()) {
                 throw new RetryLaterException("slots came from a shard that had not caught up");
             }

@@ -43,6 +43,7 @@ final class SnapshotChecks {
     /** The snapshot to check, buffered on disk with the stream that follows it. Abandoning it makes the copy request a new one. */
     private final Generation generation;
 
+    /** Keeps all shards from writing their initial snapshots until every shard has passed these checks. */
     private final SnapshotCheckBarrier barrier;
 
     SnapshotChecks(CopySession session, Generation generation, SnapshotCheckBarrier barrier) {
@@ -53,7 +54,9 @@ final class SnapshotChecks {
     }
 
     /**
-     * @param stored null if the target has no record of the shard
+     * Runs the checks, and reports their success to the barrier.
+     *
+     * @param stored the shard's progress record in the target; null if there is none
      * @throws OperatorNeededException if the copy must not go on
      */
     void run(@Nullable ShardRecord stored) throws RetryLaterException, InterruptedException {
@@ -65,7 +68,7 @@ final class SnapshotChecks {
             }
             checkValuesFit(inspector);
         }
-        if (stored != null) { // before a first copy, the preflight has looked at all shards
+        if (stored != null) { // for a first copy, the checks at startup have covered this
             checkNoConflicts();
         }
         passBarrier();
@@ -106,6 +109,8 @@ final class SnapshotChecks {
      */
     private boolean checkLossUnlessAccepted(@Nullable ShardRecord stored, SnapshotInspector inspector)
             throws RetryLaterException, InterruptedException {
+        // The guard throws if the snapshot lacks more than half of the target's keys, and records that loss in the
+        // target. It also remembers which server process was the primary when the copy was last live.
         SourceLossGuard guard = session.lossGuard();
         SourceProcess primaryWhenLive = guard.primaryWhenLive(session.shardNumber());
         boolean hasRecordedLoss = guard.hasRecordedLoss();
@@ -128,7 +133,11 @@ final class SnapshotChecks {
         return false;
     }
 
-    /** Compares the process too, because a running server gets a new replication ID after repl-backlog-ttl without a replica. */
+    /**
+     * Whether the snapshot continues the data that was copied before: it has the same replication ID ("history"), or comes from the same
+     * server process. The second test is needed because a running server gets a new replication ID after repl-backlog-ttl without a
+     * replica.
+     */
     private boolean isSameSource(@Nullable ShardRecord stored, @Nullable SourceProcess primaryWhenLive)
             throws RetryLaterException, InterruptedException {
         if (stored != null && stored.replicationId().equals(generation.origin().replicationId())) {
@@ -151,6 +160,8 @@ final class SnapshotChecks {
             public TargetSweep.KeyCount countKeys() throws RetryLaterException, InterruptedException {
                 KeyHashSet snapshotKeys = context.newBoundedKeySet();
                 TargetSweep.KeyCount sum = new TargetSweep.KeyCount(0, 0);
+                // If the snapshot's key hashes do not fit into memory, they are processed in partitions. Each pass
+                // scans the target, and counts the keys of one partition that the snapshot lacks.
                 do {
                     readSnapshot(() -> inspector.forEach((database, key) -> {
                         DatabaseKey atTarget = context.selection().toTargetKey(new DatabaseKey(database, key));

@@ -33,22 +33,25 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Applies a source shard's replication stream to the target unit by unit (a unit is one command or one transaction), from an offset that
- * all slots have passed. Confined to one thread.
+ * Applies a source shard's replication stream to the target, unit by unit. A unit is one command or one transaction. Confined to one
+ * thread.
+ *
+ * <p>The target may be sharded differently, and a command such as INCR must not run twice after a reconnect. So each target slot gets its
+ * commands in transactions that also store its checkpoint: the stream offset that the slot has applied. After a reconnect (a new session),
+ * the stream is read again from an offset that all slots have passed, and each slot skips the units up to its checkpoint.
+ *
+ * <p>A key that may differ in the target is called suspect. This class only marks such keys; they are copied again later.
  */
 final class StreamApplier {
-    /* Each batch of units is read, rewritten for slot imports, mapped to the target's key names, planned, and added to the queues of its
-     * target slots, from which it is sent. Each slot stores a checkpoint, the offset that it has applied. After a reconnect (a new
-     * session), the stream is replayed and a slot skips the units up to its checkpoint.
+    /* Each batch of units is read, mapped to the target's key names, and added to the queues of its target slots, from which it is sent.
      *
-     * A cross-slot command, such as RENAME, must find its slots as the source had them. So all earlier commands are applied to these slots
-     * first. If one of its keys is suspect (may differ, and will be copied again), the command is skipped, and the keys that it would write
-     * become suspect too. */
+     * A cross-slot command, such as RENAME, must find its keys as the source had them. So all earlier commands are applied to its slots
+     * first. If one of its keys is suspect, the command is skipped, and the keys that it would write become suspect too. */
 
     /** In a cluster, a long queue gives each slot's transaction several commands, which costs the target less. */
     private static final int MAX_QUEUE_BYTES = 32 << 20;
 
-    /** With one slot and low latency, a few transactions are enough, and more would only be work for the garbage collector. */
+    /** An unsharded target with low latency needs only a few queued transactions. More would only burden the garbage collector. */
     private static final int MAX_UNSHARDED_QUEUE_BYTES = 2 << 20;
 
     private static final long IDLE_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
@@ -61,8 +64,11 @@ final class StreamApplier {
     }
 
     private final UnitBatchReader unitReader;
+    /** Drops the keys that are not copied, adapts commands to the target's version, and groups them by target slot. */
     private final ApplyPlanner planner;
+    /** Emulates a command whose keys are in several target slots, by one write per slot. */
     private final CrossSlotApplier crossSlots;
+
     private final ApplyQueue<TargetNode> queue;
     private final TargetNodes primaries;
     private final MemoryBudget memory;
@@ -75,12 +81,22 @@ final class StreamApplier {
     private final SuspectKeys suspectKeys;
 
     private final Inspector inspector;
+    /** Stops a flush that ran on a source server which the application no longer uses after a failover. */
     private final FlushGuard flushGuard;
+    /**
+     * Orders the writes to a slot that moves between source shards: the previous owner's writes must be applied first. Null if the source
+     * is not a cluster.
+     */
     private final @Nullable SlotGate slotGate;
+
     private final UnknownCommandResolver unknownCommands;
+    /** Reports changed keys to the listeners of the whole copy, such as a running comparison of source and target. */
     private final ChangedKeyReporter sharedChangeReporter;
+
     private final KeyChangeNotifier changedKeys = new KeyChangeNotifier();
+    /** Reports the same keys to {@code changedKeys}, whose listener repairs this shard's suspect keys. */
     private final ChangedKeyReporter shardChangeReporter;
+
     private final KeyTranslator translator;
     private final LongSupplier nanoClock;
     /** The database that is selected from an offset on. */
@@ -92,10 +108,7 @@ final class StreamApplier {
     private long crossSlotNanos;
     private long enqueuedOffset;
 
-    /**
-     * @param record where in the stream to begin
-     * @param slotGate holds back units on migrating slots; null if the source is not a cluster
-     */
+    /** @param record the shard's stored progress, which gives the offset and database at which to begin */
     StreamApplier(
             CopySession session,
             CommandStream stream,
@@ -150,12 +163,12 @@ final class StreamApplier {
         return enqueuedOffset >= offset || unitReader.nextEndsAfter(offset);
     }
 
-    /** The offset up to which the target holds everything. */
+    /** The offset up to which all slots have applied the stream. Suspect keys may still differ. */
     long appliedOffset() {
         return queue.appliedOffset();
     }
 
-    /** The offset up to which the target has everything, including the suspect keys. */
+    /** The offset up to which all keys are up to date. It stays behind the applied offset while a key is suspect. */
     long consistentOffset() {
         return suspectKeys.consistentOffset();
     }
@@ -181,9 +194,9 @@ final class StreamApplier {
     }
 
     /**
-     * Reads and applies what is there; returns after a while, or when there is nothing to do for the moment.
+     * Queues one batch of units if the queue has room, sends queued commands, and processes replies. Call it in a loop.
      *
-     * @param mayWait whether it waits a little for something to arrive
+     * @param mayWait whether to wait briefly for new units if nothing is queued
      */
     void applyAvailable(boolean mayWait) throws RetryLaterException, InterruptedException, IOException {
         boolean hasQueued = !queue.isEmpty();
@@ -195,6 +208,7 @@ final class StreamApplier {
             rewriteAndEnqueue(unitReader.read(freeBytes, hasQueued || !mayWait ? 0 : IDLE_WAIT_NANOS));
         }
         sender.sendAndReceive(freeBytes > 0 && !unitReader.isExhausted());
+        // Keep reserved only the memory that exceeds this shard's own budget.
         reservation.shrinkTo(Math.max(
                 2L * stream.extraBufferBytes(), queue.heapBytes() - memory.bytesPerShard(MemoryBudget.Use.QUEUE)));
         if (queue.isEmpty() && stream.hasPartialUnit() && !receiver.isStreaming()) {
@@ -202,12 +216,18 @@ final class StreamApplier {
         }
     }
 
-    /** Call it while this shard waits for another, which may need the memory for a large command. */
+    /**
+     * Lets another shard exceed the memory budget for large commands, which only one shard may do at a time. Call it while this shard waits
+     * for the source or for another shard.
+     */
     void releaseOverLimit() {
         reservation.releaseOverLimit();
     }
 
-    /** Rewrites the units of an import of whole slots, before anything else sees them. */
+    /**
+     * Queues a batch. In a cluster source, the units of an atomic slot import (a migration of whole slots into this shard) are rewritten
+     * first.
+     */
     private void rewriteAndEnqueue(List<ReplicationUnit> batch)
             throws RetryLaterException, InterruptedException, IOException {
         if (slotGate == null) {
@@ -216,6 +236,7 @@ final class StreamApplier {
         }
         List<ReplicationUnit> rewritten = new ArrayList<>(batch.size());
         for (ReplicationUnit unit : batch) {
+            // The unit has a marker of such an import. All earlier units must be applied before it is rewritten.
             if (SlotImports.hasEvent(unit)) {
                 enqueueAll(rewritten);
                 rewritten = new ArrayList<>();
@@ -226,7 +247,7 @@ final class StreamApplier {
         enqueueAll(rewritten);
     }
 
-    /** If the copy has to pause at a flush, the target first gets everything before it. */
+    /** Queues a batch. Before a flush, applies all earlier units and runs the guard, which may pause the copy by throwing. */
     private void enqueueWithFlushGuard(List<ReplicationUnit> batch) throws RetryLaterException, InterruptedException {
         int from = 0;
         for (int i = 0; i < batch.size(); i++) {
@@ -274,19 +295,25 @@ final class StreamApplier {
         ApplyPlan plan = plan(unit);
         sharedChangeReporter.report(unit);
         shardChangeReporter.report(unit);
+        // A checkpoint inside the unit shows that an earlier session applied it in steps (see StepOffsets).
         if (queue.hasStepWithin(unit.startOffset(), unit.endOffset())) {
             suspectKeys.onReplayedInSteps(unit);
             sender.persistSuspectKeys();
         }
+        // Redis before 7.0 replicates relative TTLs, which are exact only if it is known when they were sent.
         if (planner.isSendTimeUnknown()) {
             suspectKeys.addKeysWithRelativeExpiry(unit);
         }
+        // The unit uses a migrating slot, so wait for the other source shard's earlier writes.
         if (slotGate != null && !slotGate.usesOnlyOwnSlots(sourceUnit) && !isAlreadyApplied(unit, plan)) {
             drain();
             if (!slotGate.awaitAdmission(sourceUnit)) {
+                // The gate says to skip the unit. An entry without commands only advances the offset.
                 queue.add(unit.endOffset(), Map.of());
                 return;
             }
+            // After a long wait, keys may expire in the target before their writes arrive, unless the planner is
+            // extending expiry times.
             if (!planner.delaysExpiry() && slotGate.hasWaitedLong()) {
                 throw new RetryLaterException("what waited for another source shard is late now");
             }
@@ -299,7 +326,7 @@ final class StreamApplier {
         }
     }
 
-    /** If the copy has to stop at a unit, the target first gets everything before it. */
+    /** Plans a unit. If the planner refuses it, all earlier units are applied before the exception stops the copy. */
     private ApplyPlan plan(ReplicationUnit unit) throws RetryLaterException, InterruptedException {
         try {
             return planner.plan(unit, this::onUnknownCommand);
@@ -348,6 +375,9 @@ final class StreamApplier {
         });
     }
 
+    /**
+     * Applies a unit with cross-slot commands as a sequence of steps. A step is one cross-slot command, or a group of single-slot commands.
+     */
     private void enqueueSteps(ReplicationUnit unit, ApplyPlan plan) throws RetryLaterException, InterruptedException {
         StepOffsets steps = new StepOffsets();
         int stepsLeft = plan.steps().size();
@@ -368,9 +398,11 @@ final class StreamApplier {
 
     private void applyCrossSlot(ApplyPlan.Step.CrossSlot crossSlotStep, StepOffsets steps)
             throws RetryLaterException, InterruptedException {
+        // Null if the command names no keys. All slots are then drained.
         CommandEffect.KeyedCommand keyed = crossSlotStep.effect().keyedCommand();
         sender.drain(keyed == null ? null : keyed.slots());
         RespCommand args = keyed == null ? null : keyed.args();
+        // True if the command uses a suspect key. The keys that it writes are now suspect too, so it is skipped.
         if (args != null && suspectKeys.propagate(crossSlotStep.database(), args)) {
             return;
         }

@@ -17,9 +17,13 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The main loop of a source shard's copy after its snapshot. It applies the replication stream, decides when the copy is live (has caught
- * up), repairs suspect keys (keys that may differ in the target), and records the offset that the target's replicas have confirmed.
- * Confined to one thread.
+ * The main loop that keeps the target up to date with one source shard, once the shard's snapshot has been copied. Confined to one thread.
+ *
+ * <p>Each iteration applies a part of the replication stream, measures the lag, and stores the offset from which a restart can resume.
+ *
+ * <p>While the copy lags, the target could expire a key that the source has renewed. So {@code CatchUp} extends expiry times during a lag,
+ * and restores them afterwards. Keys that may still differ are called suspect, and are repaired (copied again). After that the copy is
+ * live. The current step of this sequence is the stage; the phase is a coarser form of it that is stored in the target.
  */
 final class StreamFollower {
 
@@ -27,7 +31,7 @@ final class StreamFollower {
     private static final Duration MAX_REPAIR_LAG = Duration.ofSeconds(1);
     private static final int MAX_TRANSACTION_COMMANDS = 2_048;
 
-    /** The shard's copy, as the follower needs it. */
+    /** Receives the follower's state changes, and tells it when to stop. */
     interface Owner {
         boolean isStopped();
 
@@ -43,9 +47,13 @@ final class StreamFollower {
 
     private final CopySession session;
     private final CopyContext context;
+    /** Stores the shard's progress record (phase and resume offset) in the target. */
     private final ShardRecordWriter recordWriter;
+
     private final Generation generation;
+    /** Coordinates with the other shards' copies when slots move between source shards. */
     private final @Nullable SlotMigrationCoordinator migrations;
+
     private final Owner owner;
 
     /**
@@ -66,7 +74,14 @@ final class StreamFollower {
         this.owner = owner;
     }
 
-    /** {@code suspectKeys} and {@code expiries} include the entries from before a reconnect. */
+    /**
+     * Follows the stream until the owner stops it.
+     *
+     * @param suspectKeys includes the keys from before a reconnect
+     * @param expiries remembers when keys expire in the target, also from before a reconnect
+     * @param expiringKeys lists the keys whose extended expiry times must be restored
+     * @param flushGuard stops a flush from a source server that the application no longer uses
+     */
     void run(SuspectKeys suspectKeys, ExpiryTable expiries, ExpiringKeys expiringKeys, FlushGuard flushGuard)
             throws RetryLaterException, InterruptedException, IOException {
         ShardRecord record = recordWriter.record();
@@ -75,6 +90,7 @@ final class StreamFollower {
                 record.offset(),
                 session.primaries().roundTripTime().scaleBatchSize(MAX_TRANSACTION_COMMANDS),
                 session.primaries()::nodeOf);
+        // A checkpoint is the offset that one target slot has applied. The queue skips that slot's earlier commands.
         session.store().readCheckpoints(record).forEach(queue::restoreCheckpoint);
         suspectKeys.setAppliedOffset(record.offset());
         // In phase CATCH_UP, right after a full copy, all expiry times are still extended, so no key can have expired
@@ -82,6 +98,7 @@ final class StreamFollower {
         suspectKeys.restore(
                 session.suspectKeyStore().read(context.selection()), record.phase() != ShardRecord.Phase.CATCH_UP);
         session.reader().measureRoundTripTime();
+        // Marks a key as suspect if it expired in the target before a write reached it.
         LateWriteDetector lateWrites = new LateWriteDetector(session, expiries, suspectKeys);
         ApplyPlanner planner = new ApplyPlanner(
                 new CommandAdapter(
@@ -91,6 +108,7 @@ final class StreamFollower {
                 context.selection(),
                 context.wallClockMillis(),
                 generation.arrivals());
+        // The keys that permit this process to write must not be moved by a replicated SWAPDB.
         planner.keepInDatabaseZero(context.fence()::keys);
         // XCLAIM behaves differently before Redis 7.0.
         if (session.reader().isRedisBefore7()) {
@@ -127,13 +145,16 @@ final class StreamFollower {
 
     private void follow(StreamApplier applier, CatchUp catchUp, SuspectKeys suspectKeys, LateWriteDetector lateWrites)
             throws RetryLaterException, InterruptedException, IOException {
+        // The offset that the target's replicas have confirmed, and that therefore survives a failover of the target.
         DurableOffset durable =
                 new DurableOffset(session.replicaWait(), recordWriter.record().offset(), context.nowNanos());
         KeyRepair repair = new KeyRepair(session, applier, suspectKeys, lateWrites, recordWriter, migrations);
         StallDetector stallDetector =
                 new StallDetector(generation.endOffset() - applier.appliedOffset(), context.nowNanos());
+        // Whether this shard's stream covers exactly the slots that the shard owns, with no import in progress.
         boolean slotsSettled = migrations == null;
         boolean lossGuardArmed = false;
+        // These measure how long an offset takes from received to applied, and from applied to repaired.
         ApplyDelayTracker applyDelay = new ApplyDelayTracker(generation.endOffset(), context::nowNanos);
         ApplyDelayTracker repairDelay =
                 new ApplyDelayTracker(generation.endOffset(), context::nowNanos, MAX_REPAIR_LAG);
@@ -154,6 +175,8 @@ final class StreamFollower {
             session.checkHealth(generation);
             if (migrations != null) {
                 migrations.publishProgress();
+                // reconcile() takes over the slots that have moved to this shard, and returns whether the slots are
+                // settled.
                 slotsSettled = migrations.takeover().isReconcileDue(RECONCILE_INTERVAL_NANOS)
                         ? migrations.takeover().reconcile()
                         : slotsSettled;
@@ -166,6 +189,7 @@ final class StreamFollower {
                             generation.endOffset(),
                             applier.unitCount());
             Latencies latencies = session.latencies();
+            // The allowance is the delay that network latency alone explains.
             boolean isKeepingUp = applyDelay.isKeepingUp(
                     applier.appliedOffset(), generation.endOffset(), latencies.allowanceMillis());
             LiveDecision.StreamStatus stream = new LiveDecision.StreamStatus(
@@ -175,6 +199,7 @@ final class StreamFollower {
                     new StallDetector.State(catchUp.stage(), stream, backlogBytes, applier.crossSlotNanos()),
                     context.nowNanos()));
             catchUp.advance(applier, stream);
+            // New keys may become suspect all the time. So prompt repairs are enough to go live.
             boolean repairKeepsUp = false;
             if (LiveDecision.mayRepair(catchUp.stage())) {
                 repair.advance(generation);

@@ -58,7 +58,7 @@ final class SuspectKeyStore {
         return keys;
     }
 
-    /** As {@link #read()}, but removes the keys that have been excluded since. */
+    /** Reads the stored keys that are still selected for the copy, and removes the other keys from the set. */
     List<DatabaseKey> read(KeySelection selection) throws RetryLaterException, InterruptedException {
         List<DatabaseKey> keys = read();
         remove(keys.stream().filter(key -> !selection.selectsUserKey(key)).toList());
@@ -108,7 +108,7 @@ final class SuspectKeyStore {
         return !added.isEmpty();
     }
 
-    /** Waits until the target has taken all that was sent. */
+    /** Waits for the replies to all SADD and SREM commands sent so far. */
     void awaitReplies() throws RetryLaterException, InterruptedException {
         for (PendingCommand each = pending.poll(); each != null; each = pending.poll()) {
             connection.await(each.reply(), RespCommand.of(each.command()));

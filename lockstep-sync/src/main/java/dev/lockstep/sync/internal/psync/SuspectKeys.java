@@ -27,18 +27,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The keys of one source shard that may differ in the target, until they are copied again. Confined to one thread,
- * except {@link #reportMismatch}.
+ * Tracks one source shard's suspect keys: keys that may differ in the target, and must be copied again (repaired). Confined to one thread,
+ * except {@code reportMismatch}.
+ *
+ * <p>For example, the source renews a key's TTL, but the target has expired the key by its own clock when the PEXPIREAT arrives. The reply
+ * 0 reveals this, and the key becomes suspect. Repairing only such keys avoids a new full copy.
  */
 final class SuspectKeys {
-    /* The target is a primary that expires keys by its own clock, so it may have expired a key that the source renewed. Later commands then
-     * have other effects than at the source, which their replies show sooner or later. From then on the key is suspect. The stream
-     * continues for all keys, including this one. A key that is computed from a suspect key is suspect too, so all other keys stay exact.
-     * In the end KeyRepair reads each such key at the source, with the offset of that value, and writes it when the stream reaches that
-     * offset.
+    /* The replication stream continues for all keys, including suspect keys. A key that is computed from a suspect key, as by SUNIONSTORE,
+     * becomes suspect too, so all other keys stay exact. KeyRepair later reads each suspect key at the source, and writes it when the
+     * stream reaches the offset of that read.
      *
-     * The keys are stored in the target before the resume offset passes them. After a reconnect, a unit (a command or transaction) that is
-     * read again and that its slot has already applied propagates suspicion as it did the first time. */
+     * The keys are stored in the target before the resume offset passes them. After a reconnect, a part of the stream is read again. A unit
+     * (a command or transaction) that the target has already applied is then called replayed. It is not sent again, but makes keys suspect
+     * as it did the first time. */
 
     /** With more keys a full copy is cheaper, and needs less memory. */
     static final int MAX_KEYS = 200_000;
@@ -53,17 +55,22 @@ final class SuspectKeys {
     private static final int MAX_LOGGED = 10;
     private static final Logger LOG = LoggerFactory.getLogger(SuspectKeys.class);
 
-    /** In order of insertion, each with the applied offset at that time. */
+    /** The suspect keys, oldest first. The value is the stream offset that had been applied when the key became suspect. */
     private final Map<DatabaseKey, Long> offsetBySuspectKey = new LinkedHashMap<>();
 
     private long appliedOffset;
     private final List<DatabaseKey> unpersisted = new ArrayList<>();
-    /** For hashes of which only some fields are suspect. Some servers replicate the names of fields that never existed. */
+    /**
+     * The suspect fields of hashes that are only partly suspect. A field that the target lacks does not prove a difference, since some
+     * servers replicate the names of fields that never existed.
+     */
     private final Map<DatabaseKey, Set<ByteBuffer>> fields = new HashMap<>();
 
     private final Queue<Report> reports = new ConcurrentLinkedQueue<>();
     private final KeySelection selection;
+    /** Whether keys could expire in the target before the reconnect, so that a replayed TTL renewal may have come too late. */
     private boolean renewalsMayHaveFailed;
+
     private final AtomicInteger logged = new AtomicInteger();
     private final LongSupplier maxHeapBytes;
 
@@ -121,7 +128,11 @@ final class SuspectKeys {
         return fields.get(key);
     }
 
-    /** @throws DivergenceException if there are too many */
+    /**
+     * Makes the whole key suspect.
+     *
+     * @throws DivergenceException if there are too many suspect keys, so that a new full copy is needed
+     */
     void add(DatabaseKey key) {
         fields.remove(key);
         if (selection.selectsUserKey(key) && offsetBySuspectKey.putIfAbsent(key, appliedOffset) == null) {
@@ -172,8 +183,9 @@ final class SuspectKeys {
     }
 
     /**
-     * Handles a replayed unit that was applied in several steps before a reconnect. If the user has excluded keys since, the unit splits
-     * into other steps now, and the stored offsets no longer show which are done. So with any exclusion, all its keys become suspect.
+     * Handles a replayed unit that spans several target slots, and was therefore applied in several steps. If the user has excluded keys
+     * since, the unit now splits into different steps, and it is unknown which are done. So if any exclusion is configured, all keys of the
+     * unit become suspect.
      */
     void onReplayedInSteps(ReplicationUnit unit) {
         if (!selection.filter().exclude().isEmpty()) {
@@ -195,6 +207,7 @@ final class SuspectKeys {
         }
         // SORT may read keys that it does not name.
         boolean usesSuspectKey = command == ReplicatedCommand.SORT;
+        // The destination database of a MOVE or COPY; -1 if there is none.
         int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
         for (int keyIndex : command.keyPositions().indexesIn(args)) {
             usesSuspectKey |= contains(database, args, keyIndex)
@@ -261,7 +274,10 @@ final class SuspectKeys {
         appliedOffset = offset;
     }
 
-    /** The offset up to which the target has everything, including the suspect keys. */
+    /**
+     * The offset up to which all keys are up to date: the offset at which the oldest suspect key became suspect, or else the applied
+     * offset.
+     */
     long consistentOffset() {
         return offsetBySuspectKey.isEmpty()
                 ? appliedOffset

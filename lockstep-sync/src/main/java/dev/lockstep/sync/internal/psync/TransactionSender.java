@@ -22,8 +22,11 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends the queued transactions of one source shard to the target nodes, and processes the replies. An unexpected reply makes a command's
- * keys suspect, so that they are copied again. Confined to one thread.
+ * Sends one source shard's queued commands to the target nodes, and processes the replies. Confined to one thread.
+ *
+ * <p>Each MULTI/EXEC transaction holds commands for one target slot. It also writes the slot's checkpoint (the replication offset reached),
+ * so that no command is applied twice after a reconnect. An unexpected reply makes a command's keys suspect, which means that they will be
+ * copied again.
  */
 final class TransactionSender {
     /* Each node gets the queued commands of its slots in one batch, and the next batch when all are answered. So a slower node gets
@@ -35,14 +38,17 @@ final class TransactionSender {
     /** The wait if nothing can be sent until a reply arrives. It only bounds the time between connection checks. */
     private static final long LONG_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
-    /** All transactions of a batch, or those up to the first that failed, which ends the session. */
+    /** The outcomes of a batch's transactions. If a transaction failed, its outcome is the last in the list. */
     private record CompletedBatch(TargetNode primary, List<TransactionOutcome> outcomes) {}
 
     private final ApplyQueue<TargetNode> queue;
     private final CopyContext context;
     private final SuspectKeys suspectKeys;
+    /** Makes a key suspect if it expired in the target before a write reached it. */
     private final LateWriteDetector lateWrites;
+    /** Stores the suspect keys in the target, so that they survive a crash. */
     private final SuspectKeyStore suspectKeyStore;
+
     private final Consumer<String> onDiverged;
     private final byte[] checkpointField;
     private final byte[] checkpointPrefix;
@@ -114,11 +120,12 @@ final class TransactionSender {
         suspectKeyStore.send(suspectKeys);
     }
 
-    /** Waits until the target has stored the keys that replies have made suspect. Call it before the recorded offset passes them. */
+    /** Waits until the target has stored the new suspect keys. Call it before storing a later resume offset, or a crash could lose them. */
     void awaitSuspectKeysStored() throws RetryLaterException, InterruptedException {
         suspectKeyStore.awaitReplies();
     }
 
+    /** Stores the new suspect keys, and also waits until the target's replicas have them. */
     void persistSuspectKeys() throws RetryLaterException, InterruptedException {
         suspectKeyStore.persist(suspectKeys);
     }
@@ -148,6 +155,7 @@ final class TransactionSender {
         int replies = 0;
         long bytes = 0;
         for (ApplyQueue.Transaction transaction : transactions) {
+            // Encodes the transaction, checks its replies, and reports unexpected replies to suspectKeys.
             SentTransaction each = new SentTransaction(transaction, suspectKeys, batch.onComplete);
             batch.sent.add(each);
             commands += transaction.commands().size();
@@ -158,6 +166,7 @@ final class TransactionSender {
         ByteBuf out = primary.link().buffer((int) Math.min(bytes, Integer.MAX_VALUE));
         for (SentTransaction each : batch.sent) {
             each.writeTo(encodeBuffer, out, context.checkpointKey(each.slot()), checkpointField, checkpointPrefix);
+            // Lets a connection failure be attributed to the transaction's largest key.
             each.trackIfLarge(primary);
         }
         encodeBuffer.drainTo(out);
@@ -203,6 +212,10 @@ final class TransactionSender {
         }
     }
 
+    /**
+     * Handles one outcome. After a refusal the transaction has not run, so it can be repeated. After an EXEC error its effect is unknown,
+     * so a new full copy is needed.
+     */
     private void receive(TargetNode primary, TransactionOutcome outcome)
             throws RetryLaterException, InterruptedException {
         ApplyQueue.Transaction transaction = outcome.transaction();
@@ -222,6 +235,7 @@ final class TransactionSender {
         }
         suspectKeys.addReported();
         lateWrites.onCommitted(transaction.commands());
+        // A key that was computed from a suspect key becomes suspect too.
         if (!suspectKeys.isEmpty()) {
             transaction.commands().forEach(command -> suspectKeys.propagate(command.database(), command.args()));
         }

@@ -22,10 +22,12 @@ final class UnitBatchReader {
 
     private static final int BATCH_UNITS = 1_000;
     /**
-     * The round trips that one batch costs while the copy lags. With higher latency, the batch size grows by this factor more than usual.
+     * The round trips that one batch costs while the copy lags. The increase of the batch size for high latency is multiplied by this
+     * number.
      */
     private static final int ROUND_TRIPS_PER_BATCH = 4;
 
+    /** The cost of emulating one command whose keys are in several slots of the target, such as RENAME. */
     private static final int ROUND_TRIPS_PER_CROSS_SLOT = 3;
     /** A batch ends when its cross-slot commands are expected to take this long, so that the caller can check its lag in between. */
     private static final long MAX_CROSS_SLOT_MILLIS = 1_000;
@@ -54,7 +56,12 @@ final class UnitBatchReader {
         return held != null && held.endOffset() > offset;
     }
 
-    /** Reads the available units, and waits if there is none. Only the last one may exceed the bound on bytes of the heap. */
+    /**
+     * Reads a batch of the available units.
+     *
+     * @param maxBytes the heap budget; the unit that exceeds it ends the batch
+     * @param waitNanos how long to wait for the first unit
+     */
     List<ReplicationUnit> read(long maxBytes, long waitNanos)
             throws RetryLaterException, IOException, InterruptedException {
         List<ReplicationUnit> units = new ArrayList<>();
@@ -78,7 +85,7 @@ final class UnitBatchReader {
         return units;
     }
 
-    /** Whether the last {@link #read} has ended because no further unit was to be had. */
+    /** Whether the last batch ended because no further unit was available, rather than because it was full. */
     boolean isExhausted() {
         return isExhausted;
     }
@@ -88,6 +95,7 @@ final class UnitBatchReader {
         for (int i = 0; i < unit.commandCount(); i++) {
             RespCommand args = unit.command(i);
             ReplicatedCommand command = ReplicatedCommand.of(args);
+            // Skip the commands that always use one slot, or whose keys can be written independently.
             if (command != null
                     && command.crossSlotRule() != CrossSlotRule.ONE_SLOT
                     && command.crossSlotRule() != CrossSlotRule.INDEPENDENT) {
@@ -108,6 +116,7 @@ final class UnitBatchReader {
         ReplicationUnit unit = held;
         if (unit == null) {
             unit = stream.next(waitNanos);
+            // Translates commands that the source has renamed back to their standard names.
             unit = unit == null ? null : unknownCommands.withDefaultNames(unit);
         }
         held = unit != null && unit.endOffset() > limitOffset ? unit : null;

@@ -19,8 +19,11 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks the source about commands that sync does not know: for the default name of a renamed command, and for the keys of a command
- * of a module or a later release. Confined to one thread.
+ * Queries the source about replicated commands that are missing from Lockstep's command table, {@code ReplicatedCommand}. Confined to one
+ * thread.
+ *
+ * <p>Such a command may be a known command under another name ({@code rename-command}); this class then finds its default name. Or it
+ * belongs to a module or a later release; this class then finds its keys.
  */
 final class UnknownCommandResolver {
     /* If the positions of a command's keys are fixed, the source is queried once per name, otherwise once per command. No server reports
@@ -53,6 +56,7 @@ final class UnknownCommandResolver {
         ReplicationUnit named = unit;
         for (int i = 0; i < unit.commandCount(); i++) {
             RespCommand args = unit.command(i);
+            // Neither in the command table, nor one of the FT.* commands that change only search indexes.
             if (ReplicatedCommand.of(args) == null && SearchCommands.clientCommandName(args) == null) {
                 String defaultName = infoOf(args.name()).defaultName();
                 named = defaultName.equals(args.name())
@@ -99,6 +103,7 @@ final class UnknownCommandResolver {
                     .mapToObj(args::bytes)
                     .toList();
         }
+        // Not null for an FT.* command that changes only search indexes. It is skipped with a warning.
         String defaultName = SearchCommands.clientCommandName(args);
         if (defaultName != null) {
             warnings.accept(SearchCommands.skippedWarning(defaultName));

@@ -12,8 +12,9 @@ import java.util.Arrays;
  * memory.
  */
 final class BitmapBody implements PayloadBody {
-    /* The portable form of a 64-bit Roaring bitmap: a count of buckets, and for each the high 32 bits of its offsets and a 32-bit
-     * bitmap. That has containers for 65,536 offsets each: a list of offsets, all bits, or runs. */
+    /* The input is a 64-bit Roaring bitmap in its portable format: a count, followed by that many buckets. A bucket holds the bit offsets
+     * that share their high 32 bits, and is divided into containers of 65,536 offsets. A container is stored as a list of offsets, as a
+     * plain bitmap, or as runs of set bits. */
 
     private static final int COOKIE_WITHOUT_RUNS = 12_346;
     private static final int COOKIE_WITH_RUNS = 12_347;
@@ -33,7 +34,7 @@ final class BitmapBody implements PayloadBody {
         PayloadOutput header = PayloadOutput.counting();
         header.writeLength(stringLength);
         this.length = header.length() + Math.min(stringLength, Long.MAX_VALUE / 2);
-        // Damage must show before a part of the payload has been sent.
+        // A dry run that only counts bytes, so that corruption is found before any part of the payload is sent.
         writeContainers(PayloadOutput.counting());
     }
 
@@ -70,6 +71,8 @@ final class BitmapBody implements PayloadBody {
         long high = Integer.toUnsignedLong(in.getInt());
         int cookie = in.getInt();
         boolean withRuns = (cookie & 0xffff) == COOKIE_WITH_RUNS;
+        // The number of containers is part of the cookie if there are runs, and otherwise follows it. -1: invalid
+        // cookie.
         int count = withRuns ? (cookie >>> 16) + 1 : cookie == COOKIE_WITHOUT_RUNS ? in.getInt() : -1;
         if (count < 0 || count > 1 << 16) {
             throw corruptBitmap();

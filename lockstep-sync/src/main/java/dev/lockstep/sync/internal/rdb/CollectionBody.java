@@ -9,10 +9,13 @@ import java.util.Set;
 import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** Re-encodes a list, set, sorted set or hash for RESTORE as a count and its elements. It holds one element in memory at a time. */
+/**
+ * Re-encodes a list, set, sorted set or hash whose RDB encoding the target cannot use. For example, a listpack hash becomes a count
+ * followed by plain fields and values. The result is the body of a RESTORE payload. Only one element is in memory at a time.
+ */
 final class CollectionBody implements PayloadBody {
 
-    /** Redis keeps the time of an element in 48 bits. */
+    /** Redis stores an element's expiry time in 48 bits. */
     private static final long MAX_REDIS_EXPIRY_MILLIS = (1L << 48) - 1;
 
     private static final int MAX_SCORE_LENGTH = 252;
@@ -26,9 +29,9 @@ final class CollectionBody implements PayloadBody {
     private long maxExpiryMillis = ElementReader.NO_EXPIRY;
 
     /**
-     * Reads the value once, since the count and the earliest time stand before the elements.
+     * Makes a counting pass over the value, because the element count and the earliest expiry time must be written before the elements.
      *
-     * @param expiryMapper gives the expiry time that is written for an element
+     * @param expiryMapper maps an element's expiry time to the time that is written
      */
     CollectionBody(StoredValue value, RdbType targetType, LongUnaryOperator expiryMapper)
             throws IOException, InterruptedException, RetryLaterException {
@@ -73,6 +76,7 @@ final class CollectionBody implements PayloadBody {
         return length;
     }
 
+    /** Reports the elements' expiry times as lost if there are any, and the target's encoding cannot store them. */
     @Override
     public Set<Loss> losses() {
         return maxExpiryMillis == ElementReader.NO_EXPIRY

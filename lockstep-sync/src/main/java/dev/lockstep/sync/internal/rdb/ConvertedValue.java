@@ -28,8 +28,14 @@ public final class ConvertedValue {
     private final StoredValue value;
     private final RdbFormat target;
     private final RdbType targetType;
+    /**
+     * What precedes the type byte in the payload: the BLESS flag (protection from eviction), and metadata that modules have attached to the
+     * key.
+     */
     private final KeyAttributes attributes;
+    /** The value's bytes in the encoding {@code targetType}. */
     private final PayloadBody body;
+
     private LongUnaryOperator fieldExpiryMapper = LongUnaryOperator.identity();
 
     private ConvertedValue(StoredValue value, RdbFormat target, RdbType targetType, PayloadBody body) {
@@ -43,8 +49,11 @@ public final class ConvertedValue {
     }
 
     /**
+     * Chooses an encoding that the target reads, and prepares the conversion.
+     *
+     * @param allowedLosses the parts that the user allows to be dropped for an older target, such as the TTLs of hash fields
      * @throws OperatorNeededException if the target cannot hold the value, or only with a loss that is not allowed
-     * @throws RdbDamageException if its bytes are not what its type says
+     * @throws RdbDamageException if the value's bytes are corrupt
      */
     static ConvertedValue of(StoredValue value, RdbFormat target, Set<Loss> allowedLosses)
             throws IOException, InterruptedException, RetryLaterException {
@@ -72,7 +81,7 @@ public final class ConvertedValue {
     }
 
     /**
-     * Judges a key by the reply to TYPE alone.
+     * Checks that the target supports a data type, given as the reply to TYPE. Only recent types, such as {@code array}, can fail.
      *
      * @throws OperatorNeededException if the target can hold no value of that type
      */
@@ -91,8 +100,8 @@ public final class ConvertedValue {
     }
 
     /**
-     * Returns the value with its hash fields' expiry times moved far into the future, so that they do not expire during a load; this object
-     * if the target's encoding has no field expiry.
+     * Returns the value with its hash fields' expiry times moved far into the future. While a backup is loaded, this keeps fields from
+     * expiring before later commands have used them. Returns this object if the target's encoding has no field expiry.
      */
     public ConvertedValue withFieldGrace(ProvisionalTimes times)
             throws IOException, InterruptedException, RetryLaterException {
@@ -119,7 +128,7 @@ public final class ConvertedValue {
         return warnings;
     }
 
-    /** OTHER for a value whose size in memory does not follow from its strings. */
+    /** The data type. A compressed bitmap counts as OTHER, because its memory usage does not follow from its length as a string. */
     public RdbType.Family family() {
         return value.type() == RdbType.BITMAP ? RdbType.Family.OTHER : value.type().family;
     }
@@ -129,7 +138,7 @@ public final class ConvertedValue {
         return ValueSize.measure(value, family(), receiver);
     }
 
-    /** Whether a hash or a set arrives as one listpack, which a server keeps however long its elements are. */
+    /** Whether the payload is one listpack or ziplist. A server keeps that encoding even if the elements are long. */
     public boolean isPacked() {
         return targetType.name().contains("LISTPACK") || targetType.name().contains("ZIPLIST");
     }
@@ -189,6 +198,8 @@ public final class ConvertedValue {
                 }
                 builder.buildStream(groups.bytes(), targetType.isAtLeast(RdbType.STREAM_2));
             } else {
+                // Element expiry is the only part that a collection can lose. So without a loss, the expiry times are
+                // written.
                 builder.buildCollection(body.losses().isEmpty(), fieldExpiryMapper);
             }
         } catch (RdbDamageException e) {

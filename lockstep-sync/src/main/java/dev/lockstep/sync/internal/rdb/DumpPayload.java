@@ -21,11 +21,11 @@ public final class DumpPayload {
     private DumpPayload() {}
 
     /**
-     * The same value for the target; the same array if nothing has to be changed.
+     * Converts a payload of DUMP or FUNCTION DUMP for the target. Returns the same array if no change is needed.
      *
-     * @param allowedLosses the parts that the value may lose
-     * @param warnings receives a warning for each part that it lost
-     * @throws OperatorNeededException if it is damaged, or the target cannot hold it without another loss
+     * @param allowedLosses the parts that the user allows to be dropped for an older target, such as the TTLs of hash fields
+     * @param warnings receives a warning for each part that was dropped
+     * @throws OperatorNeededException if the payload is damaged, or the target cannot hold it without another loss
      */
     public static byte[] forTarget(
             byte[] payload, RdbFormat target, Set<Loss> allowedLosses, Consumer<String> warnings) {
@@ -82,6 +82,7 @@ public final class DumpPayload {
         int end = payload.length - RestorePayload.FOOTER_BYTES;
         SnapshotBytes bytes = SnapshotBytes.of(payload, 0, end);
         RdbWindow window = RdbWindow.over(bytes, 0);
+        // Optional attributes, such as module metadata, precede the type byte.
         KeyAttributes attributes = KeyAttributes.NONE;
         int code = window.readUnsignedByte();
         for (; KeyAttributes.isAttributeOpcode(code, sourceFormat); code = window.readUnsignedByte()) {
@@ -116,7 +117,7 @@ public final class DumpPayload {
         }
     }
 
-    /** With another version, and the checksum that goes with it. */
+    /** Returns a copy of the payload with another RDB version and a new checksum. */
     private static byte[] withVersion(byte[] payload, int version) {
         byte[] result = payload.clone();
         int footerOffset = payload.length - RestorePayload.FOOTER_BYTES;

@@ -9,7 +9,12 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Reads the elements of a list, set, sorted set or hash one by one, in any RDB encoding. Not thread-safe. */
+/**
+ * Reads the elements of a list, set, sorted set or hash one by one, in any RDB encoding. Not thread-safe.
+ *
+ * <p>A template (Redis 8.10) is a list of field names that several hashes share. A {@code _REF} encoding refers to a template by number;
+ * the other template encodings contain the names.
+ */
 final class ElementReader {
 
     /** The time of an element that does not expire. */
@@ -21,15 +26,18 @@ final class ElementReader {
     /** Receives the elements. */
     interface Receiver {
         /**
-         * @param value of a field, or the score of a member as text; null in lists and sets
-         * @param expireAtMillis milliseconds since 1970, or {@link #NO_EXPIRY}
+         * @param name the list element, the member or the field name
+         * @param value a field's value, or a member's score as text; null in lists and sets
+         * @param expireAtMillis milliseconds since 1970, or {@code NO_EXPIRY}
          */
         void onElement(LazyString name, @Nullable LazyString value, long expireAtMillis)
                 throws IOException, InterruptedException, RetryLaterException;
     }
 
     private final StoredValue value;
+    /** A buffered cursor over the value's bytes. */
     private final RdbWindow window;
+
     private final Receiver receiver;
 
     private ElementReader(StoredValue value, Receiver receiver) {
@@ -59,6 +67,7 @@ final class ElementReader {
             case HASH_2 -> repeated(() -> receiver.onElement(readString(), readString(), readValkeyExpiryMillis()));
             case SET_2 -> repeated(() -> receiver.onElement(readString(), null, readValkeyExpiryMillis()));
             case HASH_METADATA, SET_METADATA -> this::readWithRedisExpiries;
+            // The two flags of readPacked are hasValues and hasExpiries.
             case LIST_QUICKLIST -> repeated(() -> readPacked(PackedCursor.ziplist(readBytes()), false, false));
             case LIST_QUICKLIST_2 -> repeated(this::readQuicklistNode);
             case SET_INTSET -> () -> readPacked(PackedCursor.intset(readBytes()), false, false);
@@ -97,7 +106,7 @@ final class ElementReader {
                 "sync cannot take " + value.type() + " apart. Leave the key out with --exclude.");
     }
 
-    /** Reads a count, and then so many parts. */
+    /** Returns a reader that reads a count, and then runs {@code part} that many times. */
     private Reader repeated(Reader part) {
         return () -> {
             for (long left = window.readCount(); left > 0; left--) {
@@ -106,7 +115,9 @@ final class ElementReader {
         };
     }
 
-    /** Redis writes the earliest expiry time first, and counts each element's time from it. */
+    /**
+     * Redis writes the earliest expiry time first. Each element then has 1 plus its difference to that time, or 0 if it does not expire.
+     */
     private void readWithRedisExpiries() throws IOException, InterruptedException, RetryLaterException {
         long minExpiryMillis = window.readLongLE();
         for (long left = window.readCount(); left > 0; left--) {

@@ -29,7 +29,7 @@ abstract class PackedCursor {
         return new Intset(data);
     }
 
-    /** @throws RdbDamageException if there is no entry, or the bytes are not one */
+    /** @throws RdbDamageException if there is no further entry, or it is corrupt */
     abstract byte[] next();
 
     boolean hasNext() {
@@ -90,7 +90,10 @@ abstract class PackedCursor {
         return new RdbDamageException("the " + data.length + " bytes of " + description + " are not one");
     }
 
-    /** Its size in 4 bytes, its count in 2, the entries, and 255. An entry ends with its length, to be read backwards. */
+    /**
+     * The layout is: total size (4 bytes), entry count (2 bytes), the entries, and the byte 255. Each entry ends with its own length, for
+     * backward traversal.
+     */
     private static final class Listpack extends PackedCursor {
         Listpack(byte[] data) {
             super(data, "a listpack");
@@ -141,6 +144,7 @@ abstract class PackedCursor {
 
         @Override
         byte[] next() {
+            // Skip the previous entry's length: one byte, or 254 followed by four bytes.
             skip(readUnsignedByte() == 254 ? 4 : 0);
             int first = readUnsignedByte();
             // The first byte is the encoding: a string with a 6-bit or 14-bit length, an immediate integer from 0 to
@@ -164,7 +168,7 @@ abstract class PackedCursor {
         }
     }
 
-    /** The width of its numbers in 4 bytes, their count in 4, and the numbers. */
+    /** The layout is: bytes per integer (4 bytes), count (4 bytes), and the integers. */
     private static final class Intset extends PackedCursor {
         private final int width;
 

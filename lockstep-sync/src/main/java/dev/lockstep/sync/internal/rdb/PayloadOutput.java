@@ -43,7 +43,6 @@ final class PayloadOutput {
         }
     }
 
-    /** Eight bytes, the lowest first. */
     void writeLongLE(long number) throws InterruptedException, RetryLaterException {
         for (int shift = 0; shift < 64; shift += 8) {
             writeByte((int) (number >>> shift));
@@ -67,7 +66,7 @@ final class PayloadOutput {
         }
     }
 
-    /** The same in nine bytes, whatever the number is. */
+    /** Writes a number in the nine-byte form of the RDB length encoding, even if it is small. */
     void writeWideLength(long number) throws InterruptedException, RetryLaterException {
         writeByte(0x81);
         writeLongLE(Long.reverseBytes(number));
@@ -118,7 +117,7 @@ final class PayloadOutput {
         flush();
     }
 
-    /** How many of the wanted bytes fit into the chunk now; one at least. */
+    /** Flushes the chunk if it is full, and returns how many of the wanted bytes now fit. */
     private int makeSpace(long wanted) throws InterruptedException, RetryLaterException {
         if (filled == chunk.length) {
             flush();

@@ -9,22 +9,30 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The undecoded bytes of the value at which an {@link RdbSplitter} stands in a snapshot, and its payload for RESTORE. A flyweight: valid
- * until the splitter advances. Not thread-safe.
+ * The current value of an {@code RdbSplitter}, the cursor that iterates over the keys of an RDB snapshot. Valid only until that cursor
+ * advances. Not thread-safe.
+ *
+ * <p>Most values need no decoding: their bytes, between a type byte and a footer, already form a RESTORE payload. The others need a
+ * {@code conversion}. A {@code RestoreEncoding} parameter says whether, and as which RDB type, the target accepts this kind of value.
  */
 public final class RawValue {
 
     private final SnapshotBytes snapshot;
+    /** The cursor's read buffer, which slides over the snapshot. */
     private final RdbWindow window;
+
     private final ValueSkipper skipper;
     private final Supplier<String> positionDescription;
     private final RdbString decoded = new RdbString();
+    /** The snapshot's shared lists of field names, to which a hash may refer. */
     private final HashTemplates templates;
+    /** The key's eviction protection (BLESS) and module metadata, if any. */
     private KeyAttributes attributes = KeyAttributes.NONE;
+
     private RdbType type = RdbType.STRING;
     private long startPosition;
     private boolean isBeingRead;
-    /** Whether all of it is in the read buffer. */
+    /** Whether the whole value is still in the read buffer. */
     private boolean inWindow;
 
     /** @param positionDescription describes the cursor's position for messages */
@@ -41,6 +49,7 @@ public final class RawValue {
         type = valueType;
         attributes = keyAttributes;
         isBeingRead = true;
+        // The pin keeps the value's bytes in the buffer. If they do not fit, pinnedIndex() becomes -1.
         window.pin();
         startPosition = window.position();
         skipper.skip(valueType);
@@ -124,7 +133,7 @@ public final class RawValue {
         RestorePayload.write(out, encoding, window.data(), window.pinnedIndex(), (int) length());
     }
 
-    /** The same into an array, which has room for {@link #payloadLength} bytes from an index on. */
+    /** Writes the payload into an array, which must have room for {@code payloadLength()} bytes at {@code offset}. */
     public void writePayload(byte[] out, int offset, RestoreEncoding encoding) {
         requireInMemory(encoding);
         RestorePayload.write(out, offset, encoding, window.data(), window.pinnedIndex(), (int) length());
@@ -162,7 +171,7 @@ public final class RawValue {
     }
 
     private String describePosition() {
-        // The supplier names this value only while the flag is set.
+        // The supplier calls isBeingRead() to choose between "in the value of the key" and "after the key".
         isBeingRead = true;
         String description = positionDescription.get();
         isBeingRead = false;

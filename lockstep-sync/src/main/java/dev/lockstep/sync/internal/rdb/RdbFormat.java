@@ -8,8 +8,8 @@ import dev.lockstep.topology.internal.ServerVersion;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The RDB version in which a server writes snapshots and payloads. Redis counts up from 1, and Valkey's own versions begin at 80. A
- * server reads all older versions of its own line.
+ * The RDB version in which a server writes snapshots and DUMP payloads. Redis counts up from 1, and Valkey's own versions begin at 80. A
+ * server reads all older versions of the same product.
  */
 public record RdbFormat(int version) {
 
@@ -65,7 +65,7 @@ public record RdbFormat(int version) {
         return new RdbFormat((payload[footerOffset] & 0xff) | (payload[footerOffset + 1] & 0xff) << 8);
     }
 
-    /** The format of Redis 5 and 6, which have no FUNCTION DUMP to show it; null for other versions. */
+    /** Returns the RDB version of Redis 5 and 6, where it cannot be queried with FUNCTION DUMP; null for other servers. */
     public static @Nullable RdbFormat before7(ServerVersion server) {
         return server.atLeast(5, 0) && !server.atLeast(7, 0) ? new RdbFormat(9) : null;
     }

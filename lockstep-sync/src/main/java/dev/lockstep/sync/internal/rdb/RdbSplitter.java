@@ -8,10 +8,10 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cursor over a snapshot that finds where each value begins and ends, and never decodes one. It waits for bytes that have not
- * arrived, and shows one item at a time: what it shows is valid until it advances. Not thread-safe.
+ * A cursor over the keys and function libraries of an RDB snapshot. It finds the bounds of each value without decoding it, and blocks for
+ * bytes that have not arrived yet. Not thread-safe.
  *
- * <p>It cannot be used after an exception.
+ * <p>The current key and value are valid only until the next call of {@code next()}. The cursor cannot be used after an exception.
  */
 public final class RdbSplitter {
 
@@ -47,7 +47,12 @@ public final class RdbSplitter {
 
     private final SnapshotBytes snapshot;
     private final HashTemplates templates;
+    /**
+     * The read buffer. Its {@code pin()} keeps the bytes from the current position on in memory. {@code pinnedIndex()} is their start, or
+     * -1 if they did not fit.
+     */
     private final RdbWindow window;
+
     private final RawValue value;
     private final boolean verifiesChecksum;
     private final int maxKeyBytes;
@@ -65,9 +70,9 @@ public final class RdbSplitter {
     }
 
     /**
-     * @param windowBytes how many bytes are held; half of it is the longest key that is read, and a value that fits beside
-     *     what came before it can be copied without reading it again
-     * @param verifiesChecksum whether the checksum at the end is compared
+     * @param windowBytes the maximum size of the read buffer. A key may take up to half of it. A value that does not fit must be read from
+     *     the snapshot a second time.
+     * @param verifiesChecksum whether to verify the checksum at the end
      */
     public RdbSplitter(SnapshotBytes snapshot, int windowBytes, boolean verifiesChecksum) {
         this.window = new RdbWindow(snapshot, windowBytes, verifiesChecksum);
@@ -120,6 +125,7 @@ public final class RdbSplitter {
 
     private Item advance() throws IOException, InterruptedException {
         expireAtMillis = -1;
+        // Collects the next key's eviction protection (BLESS) and module metadata.
         KeyAttributes attributes = KeyAttributes.NONE;
         while (true) {
             long position = window.position();
@@ -210,7 +216,7 @@ public final class RdbSplitter {
         }
     }
 
-    /** How many keys a database or a slot has, and how many of them expire. */
+    /** Skips two counts of a database or slot: all keys, and expiring keys. */
     private void skipKeyCounts() throws IOException, InterruptedException {
         window.readCount();
         window.readCount();
@@ -268,7 +274,7 @@ public final class RdbSplitter {
         return facts;
     }
 
-    /** How many bytes have been walked over: where the current item ends. */
+    /** The position in the snapshot at which the current item ends. */
     public long position() {
         return window.position();
     }

@@ -5,8 +5,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
 /**
- * One string of a snapshot as plain bytes, whether it was written raw, as a number or compressed. A flyweight: what it shows is
- * valid until the {@link RdbSplitter} that handed it out advances. Not thread-safe.
+ * A reusable holder for one decoded string of an RDB snapshot, which stores strings raw, as integers or LZF-compressed. The content is
+ * valid only until the snapshot's reader advances. Not thread-safe.
  */
 public final class RdbString {
 
@@ -73,7 +73,7 @@ public final class RdbString {
         return checkLength(maxBytes);
     }
 
-    /** The same, but raw bytes are copied, so that the buffer may move on. */
+    /** As {@code read}, but copies raw bytes, so that the caller may reuse the buffer. */
     boolean readCopy(byte[] buffer, int offset, int end, int maxBytes) {
         if (!read(buffer, offset, end, maxBytes)) {
             return false;
@@ -139,7 +139,7 @@ public final class RdbString {
         from = 0;
     }
 
-    /** The plain length of the string whose first bytes these are; 0 for one that was written as a number. */
+    /** Returns the uncompressed length that an encoded string's header states; 0 if the string is stored as an integer. */
     static long announcedLength(byte[] header) {
         int first = header[0] & 0xff;
         if (first == COMPRESSED) {

@@ -8,6 +8,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The encodings of values in an RDB snapshot. Each constant has its type byte, the RDB version that introduced it (80 and above are
  * Valkey's), its data type, and a description for messages.
+ *
+ * <p>A template is a list of field names that several hashes share (Redis 8.10).
  */
 public enum RdbType {
     STRING(0, 1, Family.STRING, "a string"),
@@ -56,7 +58,7 @@ public enum RdbType {
         SORTED_SET,
         HASH,
         STREAM,
-        /** Sync cannot take it apart, and copies it only as a payload. */
+        /** Cannot be split into elements, and is copied only as a whole, with RESTORE. */
         OTHER
     }
 
@@ -92,8 +94,8 @@ public enum RdbType {
     }
 
     /**
-     * What a type byte means in an RDB format: Redis and Valkey use some numbers differently. Null for what is unknown, and for what only
-     * release candidates wrote.
+     * Returns the encoding that a type byte denotes in an RDB version. Redis and Valkey use some bytes differently. Returns null if the
+     * byte is unknown, or was used only by release candidates.
      */
     static @Nullable RdbType of(int code, RdbFormat format) {
         RdbType type = (format.isValkey() ? OF_VALKEY : OF_REDIS)[code];
@@ -117,8 +119,8 @@ public enum RdbType {
     }
 
     /**
-     * The encodings in which RESTORE can take a value of this type: itself, and then those that sync can convert it to, the most faithful
-     * first. Sync writes only encodings with a count and plain elements, and streams; never a listpack or another packed one.
+     * The encodings in which a value of this type can be sent to RESTORE, in order of preference. The first is usually this type itself.
+     * The others are conversions for older or different servers, which never produce a packed encoding such as a listpack.
      */
     List<RdbType> restorableAs() {
         return switch (this) {
@@ -150,7 +152,10 @@ public enum RdbType {
         return losses;
     }
 
-    /** The parts that a value of this type may have, and that some other forms lack. */
+    /**
+     * The features of this encoding that some others lack: TTLs of fields or members, a stream's IDs for deduplicating messages, and
+     * pending entries that XNACK has released.
+     */
     Set<Loss> losableParts() {
         return switch (this) {
             case HASH_METADATA, HASH_LISTPACK_EX, HASH_2 -> Set.of(Loss.FIELD_EXPIRY);

@@ -34,10 +34,12 @@ final class RdbWindow {
     private final boolean computesChecksum;
     /** Where in the snapshot the buffer begins. */
     private long base;
-    /** The cursor, and the end of what is filled, in the buffer. */
+    /** The read index in the buffer. */
     private int cursor;
 
+    /** The end of the valid bytes in the buffer. */
     private int limit;
+
     private int pin = -1;
     /** The checksum of the snapshot up to {@code checksumIndex}. */
     private long checksum;
@@ -56,7 +58,7 @@ final class RdbWindow {
         this.computesChecksum = computesChecksum;
     }
 
-    /** A window for one value of so many bytes. */
+    /** Creates a window for reading a single value of the given length. */
     static RdbWindow over(SnapshotBytes value, long length) {
         return new RdbWindow(value, (int) Math.min(MAX_VALUE_WINDOW_BYTES, MIN_BYTES + length), false);
     }
@@ -80,7 +82,7 @@ final class RdbWindow {
         pin = cursor;
     }
 
-    /** Where the pinned bytes begin in the buffer; -1 if they became too many. */
+    /** Where the pinned bytes begin in the buffer; -1 if there is no pin, or the bytes no longer fit. */
     int pinnedIndex() {
         return pin;
     }
@@ -99,14 +101,12 @@ final class RdbWindow {
         return buffer[cursor++] & 0xff;
     }
 
-    /** Eight bytes, the lowest first. */
     long readLongLE() throws IOException, InterruptedException {
         ensureAvailable(8);
         cursor += 8;
         return Long.reverseBytes(view.getLong(cursor - 8));
     }
 
-    /** Four bytes with a sign, the lowest first. */
     int readIntLE() throws IOException, InterruptedException {
         ensureAvailable(4);
         cursor += 4;
@@ -214,7 +214,10 @@ final class RdbWindow {
         }
     }
 
-    /** Moves the kept bytes to the front, if too little is free after them. */
+    /**
+     * If less than half of the buffer is free, discards the bytes before the pin, or before the cursor if there is no pin. For a large
+     * pinned value it first grows the buffer, or drops the pin.
+     */
     private void makeRoom(int bytes) {
         if (buffer.length - limit >= buffer.length / 2) {
             return;

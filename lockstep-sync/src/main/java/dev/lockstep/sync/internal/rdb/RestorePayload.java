@@ -6,9 +6,11 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * One value as RESTORE takes it: its type byte, its bytes from the snapshot, a version and a checksum. A value that does not fit
- * into memory is written chunk by chunk, as it is read from the snapshot. Not thread-safe; needs nothing of the {@link RdbSplitter}
- * that found the value, which may advance meanwhile.
+ * Writes a value of an RDB snapshot as a RESTORE payload: its type byte, its unchanged bytes, an RDB version and a checksum. Not
+ * thread-safe.
+ *
+ * <p>The static methods write a value that is in memory. An instance writes a large value chunk by chunk. It reads the snapshot by
+ * position, so the cursor that found the value may advance meanwhile.
  */
 public final class RestorePayload {
 
@@ -36,7 +38,6 @@ public final class RestorePayload {
         this.position = from;
     }
 
-    /** How long the payload of a value of so many bytes is. */
     static long length(long valueLength) {
         return 1 + valueLength + FOOTER_BYTES;
     }
@@ -49,7 +50,7 @@ public final class RestorePayload {
         writeFooter(out, Crc64.update(Crc64.update(0, code), data, from, length), encoding.version());
     }
 
-    /** The same into an array, from an index on. */
+    /** Writes a whole payload into an array, beginning at {@code start}. */
     static void write(byte[] out, int start, RestoreEncoding encoding, byte[] data, int from, int length) {
         out[start] = (byte) encoding.targetType().code;
         System.arraycopy(data, from, out, start + 1, length);
@@ -72,11 +73,11 @@ public final class RestorePayload {
     }
 
     /**
-     * Appends the next bytes of the payload; waits until at least one of them has arrived.
+     * Appends the next chunk of the payload. Blocks until the snapshot has at least one more byte.
      *
-     * @param out one piece of memory, direct or not
-     * @param maxBytes how many bytes of the value are wanted at most; the frame around it comes on top
-     * @return whether more is to come
+     * @param out must be backed by a single NIO buffer
+     * @param maxBytes the most bytes of the value to write, not counting the type byte and the footer
+     * @return whether more chunks follow
      */
     public boolean writeChunk(ByteBuf out, int maxBytes) throws IOException, InterruptedException {
         if (maxBytes < 1 || out.nioBufferCount() != 1) {

@@ -11,7 +11,12 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 
-/** Converts a Redis stream to another RDB encoding for RESTORE, by copying its bytes with some ranges removed or replaced. */
+/**
+ * Converts a Redis stream to another RDB encoding for RESTORE, by copying its bytes with some ranges removed or replaced.
+ *
+ * <p>This works because each encoding only adds fields to the previous encoding. STREAM_2 (Redis 7.0) adds counters, STREAM_3 a consumer's
+ * active time, STREAM_4 the IDs for deduplicating messages, and STREAM_5 the pending entries that XNACK has released.
+ */
 final class StreamBody implements PayloadBody {
 
     private interface Replacement {
@@ -24,7 +29,9 @@ final class StreamBody implements PayloadBody {
 
     private final StoredValue value;
     private final List<Edit> edits = new ArrayList<>();
+    /** The information that the conversion drops. */
     private final Set<Loss> losses = EnumSet.noneOf(Loss.class);
+
     private final long length;
 
     static StreamBody whole(StoredValue value, RdbType targetType)
@@ -32,7 +39,7 @@ final class StreamBody implements PayloadBody {
         return new StreamBody(value, targetType, true);
     }
 
-    /** Its groups with their consumers and pending entries, in a stream to which no message has been added yet. */
+    /** Converts only the consumer groups, with their consumers and pending entries. The result is a stream without messages. */
     static StreamBody withoutMessages(StoredValue value, RdbType targetType)
             throws IOException, InterruptedException, RetryLaterException {
         return new StreamBody(value, targetType, false);
@@ -41,6 +48,8 @@ final class StreamBody implements PayloadBody {
     private StreamBody(StoredValue value, RdbType targetType, boolean withMessages)
             throws IOException, InterruptedException, RetryLaterException {
         this.value = value;
+        // With true, the scanner records each version-dependent byte range (a part), and the encoding that introduced
+        // it.
         StreamScanner scanner = new StreamScanner(value.open(), true);
         scanner.skip(value.type());
         if (!scanner.hasRecordedAll()) {
@@ -86,8 +95,9 @@ final class StreamBody implements PayloadBody {
     }
 
     /**
-     * Older servers have no pending entries without a consumer, which XNACK creates. Their IDs follow the last consumer, in the layout of a
-     * consumer's IDs, so inserting a name and times makes them a new consumer.
+     * Gives a group's released entries to a placeholder consumer, because older servers require a consumer for each pending entry. The
+     * entries' IDs are stored after the last consumer, in the same layout as a consumer's IDs. So it is enough to insert a name and
+     * timestamps before them, and to increment the consumer count.
      */
     private void assignToPlaceholderConsumer(StreamScanner.Released released, RdbType targetType) {
         losses.add(Loss.RELEASED_ENTRIES);

@@ -12,7 +12,10 @@ final class StreamScanner {
     private static final int TIME_BYTES = 8;
     private static final int MAX_PARTS = 1 << 20;
 
-    /** Bytes that the types before {@code since} lack. The range is empty if the stream itself has such an older type. */
+    /**
+     * A byte range with fields that the encoding {@code since} introduced. If the scanned stream has an older encoding, the range is empty,
+     * and marks where the fields belong.
+     */
     record Part(long from, long to, RdbType since) {}
 
     /**
@@ -32,13 +35,13 @@ final class StreamScanner {
     private boolean duplicateIds;
     private long groupsPosition;
 
-    /** @param recordsParts whether it records the ranges; it then serves for one stream only */
+    /** @param recordsParts whether to record the version-dependent byte ranges. If so, the scanner must be used for only one stream. */
     StreamScanner(RdbWindow window, boolean recordsParts) {
         this.window = window;
         this.recordsParts = recordsParts;
     }
 
-    /** Goes from the first byte of a stream to the one after its last. */
+    /** Advances the window's cursor past the stream. */
     void skip(RdbType type) throws IOException, InterruptedException {
         for (long nodes = window.readCount(); nodes > 0; nodes--) {
             window.skipString();
@@ -89,7 +92,7 @@ final class StreamScanner {
         }
     }
 
-    /** The counters from which a server computes the lag of a group. */
+    /** Skips the counters from which a server computes a group's lag: 5 numbers for the stream, or 1 for a group. */
     private void skipCounters(RdbType type, int count) throws IOException, InterruptedException {
         if (type.isAtLeast(RdbType.STREAM_2)) {
             long from = window.position();
@@ -109,7 +112,7 @@ final class StreamScanner {
         return ids;
     }
 
-    /** What a stream remembers of its producers' messages, so that none is added twice. */
+    /** Skips the per-producer message IDs with which a stream detects duplicates (Redis 8.6). */
     private void skipDuplicateIds() throws IOException, InterruptedException {
         skipNumbers(2);
         for (long left = window.readCount(); left > 0; left--) {
@@ -155,7 +158,7 @@ final class StreamScanner {
         return duplicateIds;
     }
 
-    /** Where the count of groups stands. */
+    /** The position of the number of consumer groups. */
     long groupsPosition() {
         return groupsPosition;
     }

@@ -34,8 +34,10 @@ final class ValueCommands {
     }
 
     /**
-     * @param supportsExpiry whether the target lets elements expire
-     * @param expiryMapper gives the expiry time that is written for each
+     * Emits batched RPUSH, SADD, ZADD or HSET commands. Each is followed by the commands that set its elements' expiry times.
+     *
+     * @param supportsExpiry whether the target supports expiry times of elements
+     * @param expiryMapper maps an element's expiry time to the time that is written
      */
     void buildCollection(boolean supportsExpiry, LongUnaryOperator expiryMapper)
             throws IOException, InterruptedException, RetryLaterException {
@@ -43,6 +45,7 @@ final class ValueCommands {
         boolean isHash = value.type().family == RdbType.Family.HASH;
         ElementReader.forEach(value, (name, valueOrScore, expireAtMillis) -> {
             byte[] member = name.bytes();
+            // ZADD takes the score before the member, but HSET takes the value after the field.
             if (valueOrScore != null && !isHash) {
                 addArgument(valueOrScore.bytes());
             }
@@ -101,7 +104,7 @@ final class ValueCommands {
         window.readLength(); // the length
         addArgument(id(window.readLength(), window.readLength()));
         if (hasCounters) {
-            id(window.readLength(), window.readLength()); // the first ID, which the server has noted by itself
+            id(window.readLength(), window.readLength()); // skips the first ID, which the server derives itself
             addArgument(ascii("MAXDELETEDID"));
             addArgument(id(window.readLength(), window.readLength()));
             addArgument(ascii("ENTRIESADDED"));

@@ -10,13 +10,13 @@ import org.jspecify.annotations.Nullable;
 /** Measures the strings in an RDB-encoded value, from which its memory usage in a server is estimated. */
 public final class ValueSize {
 
-    /** Of a 64-bit integer, with its sign. */
+    /** The most characters of a 64-bit integer, including its sign. */
     private static final int MAX_INTEGER_LENGTH = 20;
 
     private static final int MAX_HEADER_BYTES = 19;
     private static final int MAX_HASHED_BYTES = 1 << 20;
 
-    /** A string, of which only the length matters, and whether a server may store it as a number. */
+    /** A string's length, and whether a server may store the string as an integer. */
     public record StringSize(long length, boolean isInteger) {
         public static final StringSize NONE = new StringSize(0, false);
 
@@ -37,8 +37,8 @@ public final class ValueSize {
      */
     public interface Receiver {
         /**
-         * @param hash of the name of a field or a member
-         * @param value of a field, or a score; otherwise {@link StringSize#NONE}
+         * @param hash a hash code of the field name or member; 0 for other elements and for very long names
+         * @param value the size of the field's value or the member's score; otherwise {@code StringSize.NONE}
          */
         void onElement(int hash, StringSize name, StringSize value);
     }
@@ -53,7 +53,7 @@ public final class ValueSize {
         return (int) hash.getValue();
     }
 
-    /** Returns the bytes of the payload that belong to no element, as those of a stream's groups do. */
+    /** Reports each element to the receiver. Returns the number of bytes that belong to no element, such as a stream's consumer groups. */
     static long measure(StoredValue value, RdbType.Family family, Receiver receiver)
             throws IOException, RetryLaterException, InterruptedException {
         try {
@@ -92,7 +92,7 @@ public final class ValueSize {
         }
     }
 
-    /** A server keeps the nodes of a stream as they are. */
+    /** A server keeps a stream's listpack nodes in memory unchanged, so their total size is divided evenly among the entries. */
     private static long measureStream(StoredValue value, Receiver receiver) throws IOException, InterruptedException {
         RdbWindow window = value.open();
         long bytes = 0;
@@ -114,7 +114,7 @@ public final class ValueSize {
                 : StringSize.of(ByteBuffer.wrap(string.bytes()));
     }
 
-    /** Reads no more than the header of a string. */
+    /** Returns the decoded length of a string, without reading more than its header from the snapshot. */
     private static long length(LazyString string) throws IOException, InterruptedException {
         if (!(string instanceof LazyString.Encoded encoded)) {
             return string.bytes().length;

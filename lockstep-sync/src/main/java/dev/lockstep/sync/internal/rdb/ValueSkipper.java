@@ -8,15 +8,17 @@ import java.util.Objects;
 /** Finds the end of a value in an RDB snapshot, by reading its lengths and skipping its content. Not thread-safe. */
 final class ValueSkipper {
 
+    /** The buffered cursor that this class advances. */
     private final RdbWindow window;
     /** Made once, not for every value. */
     private final Map<RdbType, Part> layouts = new EnumMap<>(RdbType.class);
 
     private final StreamScanner stream;
     private final SnapshotBytes source;
+    /** The lists of field names that hashes share (Redis 8.10). A hash that refers to such a template stores only its values. */
     private final HashTemplates templates;
 
-    /** @param source what the window slides over */
+    /** @param source the snapshot that the window reads */
     ValueSkipper(RdbWindow window, SnapshotBytes source, HashTemplates templates) {
         this.source = source;
         this.templates = templates;
@@ -27,7 +29,7 @@ final class ValueSkipper {
         }
     }
 
-    /** Goes from the first byte of a value of this type to the one after its last. */
+    /** Advances the cursor past one value of this type. */
     void skip(RdbType type) throws IOException, InterruptedException {
         Objects.requireNonNull(layouts.get(type)).skip();
     }

@@ -13,8 +13,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One connection on which a node reports which of its keys have changed. It never reconnects, and it never stops reading, because unread
- * reports would fill the server's memory. Thread-safe.
+ * One connection on which a node reports its changed keys, by CLIENT TRACKING or by keyspace notifications. It never reconnects. It never
+ * stops reading, because unread reports would fill the server's memory. Thread-safe.
  *
  * <p>Tracking does not report the database of a key, nor {@code SWAPDB}, nor changes to the groups of a stream.
  */
@@ -43,7 +43,9 @@ public final class ChangeFeed implements AutoCloseable {
         void onDisconnected(String reason);
     }
 
+    /** The underlying asynchronous connection. This class decodes its raw input, in which replies and notifications are mixed. */
     private final ServerLink link;
+
     private final Listener listener;
     private volatile boolean notifiesDisconnect;
 

@@ -79,7 +79,7 @@ public sealed interface Reply {
         }
     }
 
-    /** The position in a reply to {@code INFO replication}; null unless the server is a primary. */
+    /** The replication ID and offset in a reply to {@code INFO replication}; null unless the server is a primary. */
     default @Nullable Position primaryPosition() {
         ReplicationInfo info = replication();
         return info != null && info.role() == Role.PRIMARY ? info.position() : null;
@@ -97,7 +97,7 @@ public sealed interface Reply {
     /** An error reply, whose first word is its code. */
     record Failure(String text) implements Reply {
 
-        /** The code; for a transaction that EXEC discards, that of the reason. */
+        /** The error code. If EXEC discarded a transaction and names the cause, this is the code of that cause. */
         public ErrorCode code() {
             return ErrorCode.of(text);
         }
@@ -148,7 +148,7 @@ public sealed interface Reply {
     /** A bulk string. The receiver of the reply owns the array. */
     @SuppressWarnings("ArrayRecordComponent") // nobody compares replies
     record Bulk(byte[] bytes) implements Reply {
-        /** A server's data may be secret. */
+        /** Omits the content, which may be secret. */
         @Override
         public String toString() {
             return "Bulk[" + bytes.length + " bytes]";

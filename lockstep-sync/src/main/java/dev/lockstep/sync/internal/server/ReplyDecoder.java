@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Decodes replies from a server's bytes, however they are split. Confined to one thread. */
+/** Decodes RESP replies incrementally, from bytes that may be split at any point. Confined to one thread. */
 final class ReplyDecoder {
     /* The decoder keeps its state between calls, and never reads a byte twice. It does not allocate by an announced length: the
      * buffer of a long string doubles as it fills, and an array grows element by element. */
@@ -54,7 +54,10 @@ final class ReplyDecoder {
         this(maxBulkBytes, false);
     }
 
-    /** @param resp3 whether to accept what a {@link ChangeFeed} gets of RESP3: pushes and maps, both as arrays, and its null */
+    /**
+     * @param resp3 whether to accept the RESP3 types that client tracking needs: null, pushes and maps. The last two are returned as
+     *     arrays.
+     */
     ReplyDecoder(int maxBulkBytes, boolean resp3) {
         this.maxBulkBytes = maxBulkBytes;
         this.resp3 = resp3;

@@ -34,7 +34,7 @@ public final class ServerAccess implements AutoCloseable {
     /** Each event loop costs a selector and buffers, and more than this would be idle. */
     private static final int MAX_LOOPS = 16;
 
-    /** What a caller wants to know from one server. */
+    /** An action that reads something from one server. */
     @FunctionalInterface
     public interface Query<T> {
         T run(ServerConnection server) throws RetryLaterException, InterruptedException;
@@ -53,8 +53,10 @@ public final class ServerAccess implements AutoCloseable {
     }
 
     /**
-     * @param threads for the topology; the caller closes them
-     * @param threadName of the event loops
+     * Discovers the topology. Timeouts that the user has not set are raised to suit distant servers.
+     *
+     * @param threads used for watching the topology; the caller closes them
+     * @param threadName the name of the new event loops' threads
      * @throws dev.lockstep.topology.TopologyException if the deployment cannot be reached
      */
     public static ServerAccess open(Deployment deployment, NetworkThreads threads, String threadName) {
@@ -65,7 +67,10 @@ public final class ServerAccess implements AutoCloseable {
         return onNewLoops(deployment, watcher, threadName, watcher::close);
     }
 
-    /** Another access with the same topology, whose event loops neither delay this one's nor are delayed by them. The caller closes it. */
+    /**
+     * Returns an instance that shares the topology but has its own event loops, so that the two do not delay each other. The caller closes
+     * it.
+     */
     public ServerAccess withOwnLoops(String threadName) {
         return onNewLoops(deployment, watcher, threadName, () -> {});
     }
@@ -80,7 +85,7 @@ public final class ServerAccess implements AutoCloseable {
         });
     }
 
-    /** This access with the credentials, TLS settings and timeouts of another URI. It works until this one is closed. */
+    /** Returns a view that uses the credentials, TLS settings and timeouts of {@code other}. It works until this instance is closed. */
     public ServerAccess withLoginOf(Deployment other) {
         return new ServerAccess(other, watcher, loops, () -> {});
     }
@@ -103,7 +108,7 @@ public final class ServerAccess implements AutoCloseable {
         return topology().shards();
     }
 
-    /** The shards that own slots, that of the first slot first. */
+    /** The shards that own slots, in the order of their slots. */
     public List<Shard> shardsWithSlots() {
         return shards().stream().filter(shard -> !shard.slots().isEmpty()).toList();
     }
@@ -162,16 +167,16 @@ public final class ServerAccess implements AutoCloseable {
     }
 
     /**
-     * As {@link #probe}, for a connection that can also read expiry times.
+     * Opens a named connection. Unlike {@code probe}, it chooses PTTL or PEXPIRETIME for reading expiry times, by the node's version.
      *
-     * @param name what {@code CLIENT LIST} shall show
+     * @param name the client name in {@code CLIENT LIST}
      */
     public ServerConnection connect(Node node, String name, Duration timeout)
             throws RetryLaterException, InterruptedException {
         return connect(List.of(node), name, timeout).get(0);
     }
 
-    /** Connects to all these nodes at once, or to none. */
+    /** Connects to these nodes in parallel. If one connection fails, all are closed. */
     public List<ServerConnection> connect(List<Node> nodes, String name, Duration timeout)
             throws RetryLaterException, InterruptedException {
         List<CompletableFuture<ServerLink>> links = nodes.stream()
@@ -215,7 +220,11 @@ public final class ServerAccess implements AutoCloseable {
         return opener().open(loops.forLink(), node, name, listener);
     }
 
-    /** @throws RetryLaterException if the {@link #openLink} fails, or is not made in time; one that comes later is closed */
+    /**
+     * Waits for a connection from {@code openLink}. A connection that succeeds after the timeout is closed.
+     *
+     * @throws RetryLaterException if connecting fails or times out
+     */
     public static ServerLink await(CompletableFuture<ServerLink> link, NodeAddress node, Duration timeout)
             throws RetryLaterException, InterruptedException {
         boolean connected = false;
@@ -239,7 +248,7 @@ public final class ServerAccess implements AutoCloseable {
         return new ServerLinkOpener(RoundTripTime.withWanTimeouts(deployment));
     }
 
-    /** Each of the loops in turn. */
+    /** Returns the next event loop, round-robin. */
     public EventLoop nextLoop() {
         return loops.next();
     }

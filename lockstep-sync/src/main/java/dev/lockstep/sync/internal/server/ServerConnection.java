@@ -21,8 +21,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends commands to one server, and waits for the replies. It never reconnects. Between two uses it has database 0 selected. Confined
- * to one thread.
+ * A blocking wrapper around an asynchronous connection to one server ({@code ServerLink}). It never reconnects. Callers can rely on
+ * database 0 being selected, and must leave it selected. Confined to one thread.
  */
 public final class ServerConnection implements AutoCloseable {
 
@@ -55,6 +55,7 @@ public final class ServerConnection implements AutoCloseable {
         return link.roundTripTime();
     }
 
+    /** The command with which expiry times are read from this server: PEXPIRETIME, or PTTL before Redis 7.0. */
     public ExpiryQuery expiryQuery() {
         return link.expiryQuery();
     }
@@ -230,13 +231,14 @@ public final class ServerConnection implements AutoCloseable {
         return replies;
     }
 
-    /** Selects a database until {@link #resetDatabase}. If an exception comes in between, close the connection or call that too. */
+    /** Selects a database. The caller must later call {@code resetDatabase} or close the connection, even after an exception. */
     public void selectDatabase(int database) throws RetryLaterException, InterruptedException {
         if (database != 0) {
             call(RespCommand.select(database));
         }
     }
 
+    /** Returns to database 0 from the given database. */
     public void resetDatabase(int database) throws RetryLaterException, InterruptedException {
         if (database != 0) {
             call(RespCommand.select(0));
@@ -264,13 +266,13 @@ public final class ServerConnection implements AutoCloseable {
         return Keyspace.of(call("INFO", "keyspace").info());
     }
 
-    /** The value of a setting; null if the server does not show it, as managed services do not. */
+    /** The value of a setting; null if CONFIG GET does not return it, as on many managed services. */
     public @Nullable String setting(String name) throws RetryLaterException, InterruptedException {
         List<Reply> pair = callOrError("CONFIG", "GET", name).elements();
         return pair.size() == 2 ? pair.get(1).string() : null;
     }
 
-    /** The facts that cost the server nothing: INFO and these settings, as far as the user may read them. */
+    /** Reads INFO and the given settings. Whatever the server refuses is left out. */
     public ServerFacts facts(String... settings) throws RetryLaterException, InterruptedException {
         Map<String, String> config = new HashMap<>();
         for (String name : settings) {

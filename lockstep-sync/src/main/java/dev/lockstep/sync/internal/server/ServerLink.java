@@ -24,10 +24,10 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One connection to one data node. It never reconnects.
+ * An asynchronous, pipelined Netty connection to one Redis server. It never reconnects.
  *
- * <p>Any thread may send, and each thread's requests keep their order. Replies and calls of the {@link Listener} arrive on the
- * connection's event loop, which must not be blocked.
+ * <p>Any thread may send, and each thread's requests keep their order. Replies and listener calls arrive on the connection's event loop,
+ * which must not be blocked.
  */
 public final class ServerLink {
     /* Each write is a batch of requests whose replies go to one receiver, so a batch costs one entry in the queue. A command such
@@ -51,13 +51,16 @@ public final class ServerLink {
         void onClosed(String reason);
     }
 
-    /** Adds requests of its own to those that are sent, and takes their replies. Called on the event loop. */
+    /**
+     * Rewrites outgoing requests, for example to make each write conditional on a check. It consumes the replies to the commands that it
+     * adds. Called on the event loop.
+     */
     public interface RequestWrapper {
 
         /** What to send instead, how many replies it has, and their receiver. */
         record Wrapped(ByteBuf requests, int replies, Consumer<Reply> receiver) {}
 
-        /** Takes over the buffer. */
+        /** Takes ownership of {@code requests}, and must release it. */
         Wrapped wrap(ByteBuf requests, Consumer<Reply> receiver);
     }
 
@@ -85,6 +88,7 @@ public final class ServerLink {
     /** Whether the last write expected no reply, and so may be only a part of a request, which a PING would corrupt. */
     private boolean mayEndMidRequest;
 
+    /** Whether a MULTI is open, in which a keep-alive PING would be queued. */
     private boolean isInTransaction;
 
     private volatile boolean lost;
@@ -122,7 +126,7 @@ public final class ServerLink {
         return roundTrips.estimate();
     }
 
-    /** How the server reports expiry times; as Redis 7.0 does unless {@link #setExpiryQuery} was called. */
+    /** The command with which callers read expiry times from this server: PEXPIRETIME by default, or PTTL. */
     ExpiryQuery expiryQuery() {
         return expiryQuery;
     }
@@ -150,7 +154,7 @@ public final class ServerLink {
         runOnLoop(() -> wrapper = next);
     }
 
-    /** Whether bytes have arrived, or a piece of a long write has left, since the last call. */
+    /** Whether any bytes were received, or a chunk of a long write was sent, since the last call. */
     public boolean pollProgress() {
         return bytesMoved.getAndSet(false);
     }
@@ -210,10 +214,10 @@ public final class ServerLink {
     }
 
     /**
-     * Sends requests, as they are. Their buffer is released, whatever happens.
+     * Sends encoded requests. The buffer is always released.
      *
-     * @param replies how many replies the server will give to them, 0 for none
-     * @param receiver gets them in order, on the event loop; none after the loss
+     * @param replies how many replies to expect; may be 0
+     * @param receiver receives the replies in order, on the event loop. It is not notified if the connection is lost.
      */
     public void send(ByteBuf requests, int replies, Consumer<Reply> receiver) {
         write(requests, replies == 0 ? null : new Expected(receiver, replies, null));
@@ -233,8 +237,8 @@ public final class ServerLink {
     }
 
     /**
-     * From now on reading may pause for a few milliseconds, together with the other paced links of its opener, so that each read brings
-     * more data.
+     * Lets the connection pause reading for a few milliseconds, so that fewer and larger socket reads are made. Connections that share a
+     * {@code ReadPacer} pause together.
      */
     public void enablePacing() {
         runOnLoop(() -> isPaced = true);

@@ -40,6 +40,7 @@ public final class ServerLinkOpener {
     private static final int READ_BYTES = 1 << 20;
 
     private final Deployment deployment;
+    /** Shared by all connections, so that those which batch their socket reads pause at the same times. */
     private final ReadPacer pacer = new ReadPacer(System::nanoTime);
 
     public ServerLinkOpener(Deployment deployment) {
@@ -52,7 +53,7 @@ public final class ServerLinkOpener {
                 threads, new DefaultThreadFactory(name, true), NioIoHandler.newFactory());
     }
 
-    /** Made for each connection, as Lettuce does: certificates are renewed while a copy runs. */
+    /** Builds a new context for each connection, as Lettuce does, so that renewed certificates are used. Null without TLS. */
     private @Nullable SslContext ssl() {
         Tls tls = deployment.tls();
         if (tls == null) {

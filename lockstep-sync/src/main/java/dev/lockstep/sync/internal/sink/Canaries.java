@@ -13,8 +13,11 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects data loss in the target through canaries: hash fields, spread over its slots, that are written once per full copy of a source
- * shard and vanish with the data. Confined to one thread.
+ * Detects that the target has lost copied data, by a flush or a restart. Confined to one thread.
+ *
+ * <p>When a source shard's snapshot is copied (a full copy), marker fields, the canaries, are written to hashes in many slots of the
+ * target. They hold the ID of that full copy. If a canary is missing later, the data is gone too, and a {@code DivergenceException} demands
+ * a new full copy.
  */
 public final class Canaries {
     /* A flush of the target, or a server that restarts without its data, removes the canaries with everything else. The per-slot
@@ -86,6 +89,8 @@ public final class Canaries {
             if (text == null) {
                 throw new DivergenceException(DATA_LOST_MESSAGE);
             }
+            // earliestWith() takes the lower progress of the two. It throws if replaying the stream cannot close the
+            // gap.
             earliest = ShardRecord.parse(record.shardNumber(), text, primaries.metadataKeys())
                     .earliestWith(earliest);
         }
@@ -108,6 +113,7 @@ public final class Canaries {
         }
     }
 
+    /** Sends {@code command key arguments...} for each canary. The key is the hash that also holds the slot's checkpoints. */
     private CompletableFuture<List<Reply>> send(String command, String... arguments) {
         String[] args = new String[2 + arguments.length];
         args[0] = command;

@@ -25,8 +25,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state that all source shards of one copy share: the options, the access to the target, the lease (the lock in the target that admits
- * one writer), the memory budget and the clocks. A load of files uses it too. Thread-safe.
+ * The state that all source shards share while they are copied to one target: the options, the access to the target, the lease (an expiring
+ * lock key that admits one writing process), the memory budget and the clocks. Loading RDB or AOF files into a target uses it too.
+ * Thread-safe.
  */
 public final class CopyContext {
 
@@ -50,10 +51,10 @@ public final class CopyContext {
     private final Set<Integer> shardsEverLive = ConcurrentHashMap.newKeySet();
     private final SecureRandom random = new SecureRandom();
 
-    /** For hashes that are compared only within one run. */
+    /** The random key of the hash function. Hashes are therefore comparable only within this run. */
     private final HashKey hashKey = new HashKey(random.nextLong(), random.nextLong());
 
-    /** Null until the lease is taken. */
+    /** The target's capabilities and RDB version; null until the lease is acquired. */
     private volatile @Nullable TargetFacts facts;
 
     /**
@@ -98,7 +99,7 @@ public final class CopyContext {
         return TargetNodes.open(TargetNodes.slotOwners(target).get(0), this);
     }
 
-    /** A further connection to a node, for commands that leave a connection unfit for the copy's writes. */
+    /** Opens a separate connection to a node, for commands that would disturb the connection that carries the copied data. */
     public TargetNode connectExtra(TargetNode primary) throws RetryLaterException, InterruptedException {
         return TargetNodes.open(primary.address(), this);
     }
@@ -137,7 +138,7 @@ public final class CopyContext {
 
     /** An empty set for the keys of a snapshot, bounded by a shard's share of the heap. */
     public KeyHashSet newBoundedKeySet() {
-        // A load has two such sets, and other tables beside them.
+        // Loading files needs two such sets and other tables, so one set gets only a part of the heap.
         int maxKeysForHeap = KeyHashSet.maxKeysForHeap(Runtime.getRuntime().maxMemory());
         return new KeyHashSet(
                 hashKey,
@@ -146,11 +147,12 @@ public final class CopyContext {
                         KeyHashSet.maxKeysForTable(memory.bytesPerShard(MemoryBudget.Use.SNAPSHOT_KEYS))));
     }
 
-    /** A hash with a random key. */
+    /** Creates a hasher with this run's random key. */
     public SipHash newHash() {
         return hashKey.newHasher();
     }
 
+    /** The parts of values that may be dropped for an older target, such as the TTLs of hash fields. */
     public Set<Loss> allowedLosses() {
         return options.allowedLosses;
     }
@@ -168,7 +170,7 @@ public final class CopyContext {
         return libraries;
     }
 
-    /** An empty set without a bound, for the keys that the stream names. */
+    /** Creates an unbounded set, for keys that occur in the replication stream. */
     public KeyHashSet newKeySet() {
         return new KeyHashSet(hashKey);
     }
@@ -182,7 +184,10 @@ public final class CopyContext {
         return selection().metadataKeys();
     }
 
-    /** {@link MetadataKeys#checkpointKey} as bytes, which each transaction needs. They must not be changed. */
+    /**
+     * The encoded name of the key that stores a slot's applied replication offsets. It is cached because every transaction needs it. Do not
+     * modify the array.
+     */
     public byte[] checkpointKey(int slot) {
         byte[] key = checkpointKeys.get(slot);
         if (key == null) {
@@ -223,10 +228,12 @@ public final class CopyContext {
         return pendingWipe;
     }
 
+    /** Lists the keys that the target had before the copy, with one scan for all shards. */
     public PreexistingKeys preexistingKeys() {
         return preexistingKeys;
     }
 
+    /** Counts the connection failures that occurred while a large key was written. */
     public LargeKeyFailures largeKeyFailures() {
         return largeKeyFailures;
     }

@@ -61,7 +61,8 @@ public final class CopyOptions implements Cloneable {
     /** The slots of each member. Null unless this process runs as a member. */
     public @Nullable SlotAssignment assignment;
     /**
-     * The member that this process will become, while it holds the lease of the whole copy to create the slot assignment; otherwise null.
+     * Set only while this process divides the slots among the members, for which it locks the whole copy. It is the member that this
+     * process will run as afterwards.
      */
     public @Nullable Member assigningMember;
 

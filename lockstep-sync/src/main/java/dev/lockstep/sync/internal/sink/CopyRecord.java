@@ -12,12 +12,13 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The persistent state of a copy, as stored in a hash in its target. Immutable.
+ * The persistent state of a copy (a sync job from a source to a target). It is stored in a hash in the target, so that a restarted process
+ * can resume. Immutable.
  *
  * @param shards the progress of each source shard
- * @param selection which keys are copied; null if not recorded, which for an existing copy means everything
- * @param source null if not recorded, as in format 1
- * @param isStarted whether the copy has written data; if not, the target's keys are not the copy's
+ * @param selection which keys are copied; null if not recorded, which for an existing copy means all keys
+ * @param source identifies the source deployment; null if not recorded, as in version 1 of the stored format
+ * @param isStarted whether the copy has written data; if not, any keys in the target came from elsewhere
  */
 public record CopyRecord(
         List<ShardRecord> shards,
@@ -36,7 +37,7 @@ public record CopyRecord(
     static final String SOURCE_FIELD = "source";
     static final String STARTED_FIELD = "begun";
     static final String FORMAT_FIELD = "format";
-    /** Format 1 had only the selection beside the source shards. */
+    /** The format version of a copy that one process runs. Version 1 stored only the selection and the shards. */
     static final int FORMAT_WITHOUT_MEMBERS = 2;
 
     /**
@@ -90,6 +91,8 @@ public record CopyRecord(
                     case STARTED_FIELD -> started = true;
                     case FORMAT_FIELD -> format = requireSupportedFormat(Integer.parseInt(value));
                     default -> {
+                        // Fields with this prefix list the named copies that share the target. Any other field is a
+                        // shard number.
                         if (!field.startsWith(CopyRegistry.FIELD_PREFIX)) {
                             shards.add(ShardRecord.parse(Integer.parseInt(field), value, metadataKeys));
                         }

@@ -32,12 +32,14 @@ public final class CopyRegistry {
     private static final String SOURCE_SEPARATOR = " from ";
     private static final int MAX_ATTEMPTS = 20;
 
+    /** The databases and keys that this copy writes. */
     private final KeySelection selection;
+
     private final String entry;
     private volatile boolean registered;
     private volatile Set<String> otherCopyNames = Set.of();
 
-    /** @param source for messages, without secrets */
+    /** @param source describes the source in messages; must not contain secrets */
     public CopyRegistry(KeySelection selection, String source) {
         this.selection = selection;
         this.entry = selection + SOURCE_SEPARATOR + source;
@@ -70,7 +72,7 @@ public final class CopyRegistry {
                     .toList();
         }
 
-        /** Whether a copy has a name that is not listed: it is new, or was dropped. */
+        /** Whether the given copy is named but has no entry, because it is new or its entry was removed. */
         boolean isUnregistered(MetadataKeys metadataKeys) {
             return metadataKeys.isNamed() && !entries.containsKey(metadataKeys.name());
         }
@@ -188,7 +190,10 @@ public final class CopyRegistry {
         }
     }
 
-    /** Whether a server has the entry of another copy that shared the target at the last registration. */
+    /**
+     * Whether the server lists another copy that was also listed at the last registration. That shows that the server is still the same
+     * target.
+     */
     boolean listsKnownCopy(ServerConnection node) throws RetryLaterException, InterruptedException {
         return !Collections.disjoint(otherCopyNames, read(node).entries().keySet());
     }

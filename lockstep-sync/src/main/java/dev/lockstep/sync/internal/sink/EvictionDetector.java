@@ -14,8 +14,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
 /**
- * Detects from {@code INFO} that a target server has evicted keys, which makes the copy incomplete and shows in no reply to a write.
- * Confined to one thread.
+ * Detects from {@code INFO} that a target server has evicted keys. No reply to a write reveals an eviction, but the target is then
+ * incomplete, and all data must be copied again (a full copy). Confined to one thread.
  */
 public final class EvictionDetector {
     /* A server counts its evictions from its start. The target stores each server's count at the start of the full copy, by run id. So
@@ -28,7 +28,9 @@ public final class EvictionDetector {
     private static final String NO_EVICTIONS_LINE = "\n" + EVICTED_KEYS + ":0\r";
 
     private final TargetNodes primaries;
+    /** Stores the baseline in the target, as {@code runId=count} pairs. */
     private final CopyMetadata metadata;
+
     private final Map<String, Long> baselineByRunId = new HashMap<>();
     private final Map<TargetNode, CompletableFuture<Reply>> pendingInfo = new HashMap<>();
     private boolean watching;

@@ -17,8 +17,11 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Implements the {@code --existing} option: counts, rejects or removes the selected keys that a target has before a copy or a load of
+ * Implements the {@code --existing} option, which decides what happens to keys that the target already has before a copy or a load of
  * files. Confined to one thread.
+ *
+ * <p>A key is selected if it matches the user's database and key filters. {@code fail} refuses a target with selected keys, {@code replace}
+ * replaces the selected keys, and {@code wipe} empties the target.
  */
 public final class ExistingKeys {
 
@@ -140,7 +143,10 @@ public final class ExistingKeys {
                         + " keys of the target that are outside the selection. --existing replace leaves them alone");
     }
 
-    /** Flushes all databases, unless other copies share the target. */
+    /**
+     * Flushes all databases, and waits for the replicas. A named copy ({@code --copy-name}) may share the target with other copies, so it
+     * removes only its selected keys.
+     */
     public void wipe() throws RetryLaterException, InterruptedException {
         ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
         if (context.metadataKeys().isNamed()) {
@@ -159,6 +165,7 @@ public final class ExistingKeys {
         for (TargetNode primary : primaries.all()) {
             ServerConnection node = primary.connection();
             List<RespCommand> restoreCommands = new ArrayList<>(context.fence().restoreCommands(primaries, primary));
+            // The lease is stored in slot 0.
             if (primaries.owns(primary, 0)) {
                 restoreCommands.addAll(
                         context.lease().restoreCommands()); // or another process could take the target now

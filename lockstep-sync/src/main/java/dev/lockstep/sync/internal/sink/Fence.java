@@ -16,10 +16,12 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /**
- * Prevents the target from executing late requests of former writers, which would duplicate a write or overwrite a later write.
- * Thread-safe.
+ * Prevents the target from executing late requests of former writers. Thread-safe.
  *
- * <p>A writer is one set of connections to the target ({@link TargetNodes}) with a unique client name. It becomes a former writer when this
+ * <p>For example, an INCR is delayed in the network, and the copy reconnects and sends it again. If the old connection then delivered it,
+ * it would run twice. To fence a writer means to rule this out.
+ *
+ * <p>A writer is one set of connections to the target ({@code TargetNodes}) with a unique client name. It becomes a former writer when this
  * process closes it, or when its process loses the lease (the expiring lock key in the target).
  */
 public final class Fence {
@@ -59,7 +61,9 @@ public final class Fence {
         return lease.member();
     }
 
-    /** Turns permits off for a load of files, which counts the target's keys and swaps its databases outside of transactions. */
+    /**
+     * Turns permits off. Loading RDB or AOF files needs this, because it counts the target's keys and runs SWAPDB outside of transactions.
+     */
     public void disablePermits() {
         usesPermits = false;
     }
@@ -71,7 +75,7 @@ public final class Fence {
         return name;
     }
 
-    /** @param mayHaveWritten false if it was never admitted */
+    /** @param mayHaveWritten false if the writer was closed before it was allowed to write */
     void onWriterClosed(TargetNodes writer, boolean mayHaveWritten) {
         if (openWriterNames.remove(writer.clientName()) && mayHaveWritten) {
             unfencedClosedWriters.add(writer);
@@ -80,6 +84,7 @@ public final class Fence {
 
     /** Fences the former writers, and ensures that a successor can fence this one. Only the lease holder may call it. */
     void admit(TargetNodes writer) throws RetryLaterException, InterruptedException {
+        // On each node that refuses CLIENT KILL, give the writer a permit. enforce() returns why that failed, or null.
         for (TargetNode primary : fenceFormerWriters(writer)) {
             String refusal = usesPermits ? permits.enforce(writer, primary, writer.clientName()) : null;
             if (refusal != null) {
@@ -171,17 +176,17 @@ public final class Fence {
         return RespCommand.of("CLIENT", "KILL", "ID", id);
     }
 
-    /** The keys of the fence, which must stay in database 0. */
+    /** The names of the permits and of the hash that lists them. These keys must stay in database 0. */
     public List<String> keys() {
         return permits.keys();
     }
 
-    /** The commands that restore the fence, for the transaction that flushes a node. */
+    /** The commands that recreate the open writers' permits, to be run in the same transaction as a FLUSHALL. */
     List<RespCommand> restoreCommands(TargetNodes primaries, TargetNode primary) {
         return permits.restoreCommands(primaries, primary, openWriterNames);
     }
 
-    /** Revokes all permits of the copy, so that no key of the fence remains. From now on this writer needs none. */
+    /** Deletes all permits of the copy. The given writer continues without permit checks. */
     public void revokeAllPermits(TargetNodes currentWriter) throws RetryLaterException, InterruptedException {
         currentWriter.allWithRecordsNode().forEach(primary -> primary.link().setRequestWrapper(null));
         permits.revoke(currentWriter, name -> true);

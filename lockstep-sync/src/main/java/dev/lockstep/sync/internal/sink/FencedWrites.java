@@ -14,8 +14,11 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Wraps the writes of one connection so that the server executes them only while a key, the connection's permit, exists. Deleting that key
- * fences the connection. The senders see the replies that they would get without the wrapping. Confined to the connection's event loop.
+ * Wraps the writes of one connection so that the server executes them only while a key, the connection's permit, exists. Deleting the key
+ * blocks even writes that are still in transit, which replaces CLIENT KILL where that is refused. Confined to the connection's event loop.
+ *
+ * <p>For example, {@code SET k v} is sent as a permit check, MULTI, {@code SET k v} and EXEC. The sender (the code that uses the
+ * connection) sees only the reply to its SET.
  */
 final class FencedWrites implements ServerLink.RequestWrapper {
 
@@ -45,7 +48,9 @@ final class FencedWrites implements ServerLink.RequestWrapper {
         PERMIT,
         /** A write in an added transaction. */
         QUEUED,
+        /** The EXEC of a transaction that this class has put around a single write. */
         ADDED_EXEC,
+        /** The EXEC or DISCARD of the sender's own transaction. */
         SENDERS_EXEC,
         /** The EXEC of a sender that watches keys itself, and so expects an abort. */
         WATCHED_EXEC
@@ -183,7 +188,7 @@ final class FencedWrites implements ServerLink.RequestWrapper {
         }
     }
 
-    /** Reads a line such as {@code $3}, which no sender divides between buffers. */
+    /** Reads a RESP header such as {@code $3} or {@code *2}. Senders never split a header across buffers. */
     private static long readLength(ByteBuf in) {
         in.skipBytes(1);
         long number = 0;
@@ -212,6 +217,7 @@ final class FencedWrites implements ServerLink.RequestWrapper {
                 if (reply instanceof Reply.Failure failure && failedCheck == null) {
                     failedCheck = failure;
                 } else if (kind == ReplyKind.PERMIT && reply.number(0) > 0) {
+                    // ZADD added the member, so the permit was missing.
                     closeWithoutPermit();
                 }
             }
@@ -222,6 +228,7 @@ final class FencedWrites implements ServerLink.RequestWrapper {
                 if (error != null) {
                     deliver(error, receiver);
                 } else if (reply instanceof Reply.Nil) {
+                    // WATCH aborted the transaction, so the permit was deleted.
                     closeWithoutPermit();
                 } else {
                     deliver(

@@ -15,8 +15,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Acquires the target's lease (an expiring key that admits one writing process), and renews it on a background thread.
  *
- * <p>A copy may be split among several processes, its members, by a slot assignment stored in the target. A single process ends such an
- * assignment before it writes.
+ * <p>A copy runs either as a single process, which holds the lease of the whole copy, or as several processes (members) with one lease
+ * each. Members may write only while the target stores their slot assignment, which says who copies which slots. So a single process marks
+ * any assignment as ended before it writes.
  */
 public final class LeaseKeeper implements AutoCloseable {
 
@@ -38,14 +39,15 @@ public final class LeaseKeeper implements AutoCloseable {
         thread.setDaemon(true);
     }
 
-    /** Takes the lease, reads the target's facts and records, and starts the renewals. */
+    /** Acquires the lease, reads the target's capabilities and the copy's stored progress, and starts the renewals. */
     public static LeaseKeeper start(CopyContext context) throws InterruptedException {
         LeaseKeeper keeper = new LeaseKeeper(context);
         try {
             keeper.acquire();
             keeper.thread.start();
             CopyOptions options = context.options();
-            // Only a single process ends the assignment here. A member may be able to join it.
+            // A process that is a member, or is preparing to become one (assigningMember), may be able to join the
+            // assignment, and so leaves it in place.
             if (options.member.isOnly() && options.assigningMember == null) {
                 keeper.endAssignment();
             }
@@ -62,6 +64,7 @@ public final class LeaseKeeper implements AutoCloseable {
     private void acquire() throws RetryLaterException, InterruptedException {
         ServerConnection node = connection();
         context.lease().acquire(node);
+        // The run IDs let a later renewal recognise the target's servers, even if the lease key is lost.
         context.lease().renewAndTrackServers(node, runIds());
         // Dumps a key that acquiring the lease has just written, as a sample of the target's DUMP format.
         byte[] samplePayload = node.call("DUMP", context.metadataKeys().leaseEpochKey(context.options().member))
@@ -70,6 +73,7 @@ public final class LeaseKeeper implements AutoCloseable {
             throw new RetryLaterException("what was written there is gone again");
         }
         context.setFacts(TargetFacts.query(node, context.target().isSharded(), samplePayload));
+        // A copy that was removed from the target's list of named copies must not resume from its old progress.
         context.lease().registry().deleteRecordsIfUnregistered(node);
         assignment = SlotAssignment.read(node, context.metadataKeys());
         readRecord(node);
@@ -166,6 +170,7 @@ public final class LeaseKeeper implements AutoCloseable {
             thread.join(context.timeout().toMillis());
             if (primary != null) {
                 context.lease().release(connection());
+                // Deletes the keys that allowed this process's connections to write.
                 context.fence().revokeOwnPermits(context);
             }
         } catch (RetryLaterException | RuntimeException e) {

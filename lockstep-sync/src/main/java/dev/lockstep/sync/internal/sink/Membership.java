@@ -37,7 +37,7 @@ public final class Membership {
         return options.assignment == null ? "" : "deal." + options.assignment.id() + "." + options.member.index() + ".";
     }
 
-    /** Whether a connection of this copy belongs to another member, which works beside this one. */
+    /** Whether a client name belongs to another member of the same assignment. Such a connection must not be killed. */
     boolean isOfOtherMember(String connectionName) {
         return options.assignment != null
                 && !outlivesAssignment
@@ -80,6 +80,7 @@ public final class Membership {
         }
         // A member whose assignment is missing: there was a cut-over, a takeover or a flush.
         if (stored == null) {
+            // A cut-over leaves a marker in the target, which forbids overwriting the application's data.
             String cutOverRejection = CutOverMark.rejectionReason(CutOverMark.read(node), options);
             if (cutOverRejection != null) {
                 return cutOverRejection;
@@ -118,6 +119,7 @@ public final class Membership {
                 setFormatCommand(CopyRecord.FORMAT_WITHOUT_MEMBERS));
     }
 
+    /** The format version locks out older releases, which do not know about members. */
     private RespCommand setFormatCommand(int format) {
         return RespCommand.of("HSET", metadataKeys.recordsKey(), CopyRecord.FORMAT_FIELD, Integer.toString(format));
     }
@@ -130,7 +132,7 @@ public final class Membership {
      */
     void endAssignment(CopyContext context, SlotAssignment assignment)
             throws RetryLaterException, InterruptedException {
-        try (TargetNode records = context.connectToRecords()) { // this connection fences no other writer
+        try (TargetNode records = context.connectToRecords()) { // unlike connect(), this kills no member's connections
             awaitLeaseExpiry(records.connection(), assignment);
         }
         try (TargetNodes primaries = context.connect()) {

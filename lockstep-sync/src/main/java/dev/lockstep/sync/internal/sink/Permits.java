@@ -17,8 +17,11 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Grants and revokes permits: keys in the target that fence writers where CLIENT KILL is refused. {@link FencedWrites} makes each write of
- * a connection conditional on its permit, so deleting the key blocks that writer. Thread-safe.
+ * Grants and revokes permits: keys in the target without which a connection cannot write. Thread-safe.
+ *
+ * <p>After a reconnect or a takeover, delayed writes of the old connections must not be executed. Where CLIENT KILL is refused,
+ * {@code FencedWrites} puts each write into a transaction that aborts if the permit is missing. Deleting the permit then blocks those
+ * writes.
  */
 final class Permits {
 
@@ -43,13 +46,14 @@ final class Permits {
     @Nullable
     String enforce(TargetNodes primaries, TargetNode primary, String writer)
             throws RetryLaterException, InterruptedException {
-        // resharding moves the lowest slots first
+        // Use the node's highest slot, because a resharding moves the lowest slots first.
         String permit = metadataKeys.permitKey(primaries.lastSlotOf(primary), writer);
         String refusal = probeAbort(permit, primaries, primary);
         if (refusal != null) {
             return refusal;
         }
         writerByPermit.put(permit, writer);
+        // The records connection is an extra connection to the owner of slot 0, which stores the registry.
         primaries.recordsConnection().call(registerCommand(permit, writer));
         primary.connection().call(FencedWrites.grantCommand(permit));
         for (TargetNode each : primaries.allWithRecordsNode()) {

@@ -13,10 +13,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * Lists the keys that the target has before the full copies of several source shards begin, with one shared scan. Thread-safe.
+ * Lists the keys that the target has before the snapshots of several source shards are copied. Thread-safe.
  *
- * <p>Only these keys can be stale after a snapshot is copied. So no shard needs a scan of its own, which would also visit the keys of all
- * other shards.
+ * <p>After copying its snapshot, a shard must delete the target's keys that the snapshot lacks. Only preexisting keys can be affected. One
+ * shared scan collects them into a temporary file per shard ({@code KeyList}), so that the shards need not each scan the whole target.
  */
 public final class PreexistingKeys {
     private static final long POLL_MILLIS = 20;
@@ -82,7 +82,7 @@ public final class PreexistingKeys {
         }
     }
 
-    /** After a failure the next thread scans again. That some keys are then listed twice does no harm. */
+    /** Fills the lists of all pending requests. After a failure the next thread scans again; the resulting duplicates are harmless. */
     private void scan(TargetNodes primaries, AbortCheck abortCheck) throws RetryLaterException, InterruptedException {
         List<Request> requests = List.copyOf(pendingRequests);
         BitSet slots = new BitSet();

@@ -14,7 +14,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.regex.Pattern;
 
-/** Waits until the target's replicas hold what some connections have written to its primaries. Confined to one thread. */
+/**
+ * Uses WAIT to confirm that the target's replicas have all writes so far, so that a failover cannot lose them. Confined to one thread.
+ *
+ * <p>Either call {@code await}, which blocks, or call {@code sendWait}, poll {@code isAnswered}, and then call {@code consumeReplies}.
+ */
 public final class ReplicaWait {
     /* WAIT covers only its own connection's writes, and nothing if there were none. So each new connection writes one key. WAIT
      * then also covers everything that the node had accepted before. */
@@ -37,6 +41,7 @@ public final class ReplicaWait {
     /** Writes one key on each connection, so that WAIT covers them all. */
     public static ReplicaWait create(TargetNodes primaries, CopyContext context)
             throws RetryLaterException, InterruptedException {
+        // One connection per primary, plus the connection that writes the copy's progress.
         List<TargetNode> all = primaries.allWithRecordsNode();
         ServerConnection.callEach(
                 all.stream().map(TargetNode::connection).toList(),
@@ -115,6 +120,7 @@ public final class ReplicaWait {
     /** Waits until the replicas hold everything written so far. */
     public void await() throws RetryLaterException, InterruptedException {
         long startNanos = context.nowNanos();
+        // An outstanding WAIT does not cover later writes, so its result is discarded.
         if (isPending()) {
             awaitReplies();
             consumeReplies();

@@ -45,7 +45,10 @@ public record ShardRecord(
     public enum Phase {
         /** The snapshot is being copied. */
         COPY,
-        /** The target holds the snapshot, and the stream is being applied. Expiry times are extended by a grace period. */
+        /**
+         * The target holds the snapshot, and the stream is being applied. Expiry times are extended, so that no key expires before its
+         * renewal arrives.
+         */
         CATCH_UP,
         /** The target has been live, and lags now: some expiry times are extended, and some keys may have expired too early. */
         BEHIND,
@@ -59,7 +62,7 @@ public record ShardRecord(
         slots = List.copyOf(slots);
     }
 
-    /** Whether a copy key by key wrote this record. */
+    /** Whether this record belongs to a key-by-key copy, which scans the source instead of using PSYNC. */
     public boolean isKeywise() {
         return snapshotId.equals(KEYWISE);
     }

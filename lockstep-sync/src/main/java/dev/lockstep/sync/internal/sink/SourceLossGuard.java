@@ -24,7 +24,9 @@ public final class SourceLossGuard {
      * LOST: "<shard number> <primary address>" of a detected loss.
      * The PSYNC copy and the key-by-key copy use the same fields, so the guard survives a switch between them. */
 
-    /** The shard number that a copy key by key passes, since its one thread copies all shards. */
+    /**
+     * The shard number for a guard that covers all shards. The key-by-key copy, which scans the source instead of using PSYNC, passes it.
+     */
     public static final int ALL_SHARDS = 0;
 
     /** A source shard that may have lost its data, because the copy has not seen all its changes. */
@@ -71,6 +73,10 @@ public final class SourceLossGuard {
         context.markLive(shardNumber);
     }
 
+    /**
+     * Whether a LOST entry names a shard of this guard. If several processes (members) share the copy, ALL_SHARDS covers only this
+     * process's shards.
+     */
     private boolean isOwnShard(String lossEntry) {
         int shard = Integer.parseInt(lossEntry.substring(0, lossEntry.indexOf(' ')));
         return shardNumber == ALL_SHARDS ? context.options().member.owns(shard) : shard == shardNumber;
@@ -137,7 +143,8 @@ public final class SourceLossGuard {
             throws RetryLaterException, InterruptedException {
         String lossEntry = metadata.read(Field.LOST);
         TargetSweep.KeyCount keys = suspect.countKeys();
-        // Keys that applications write again do not end a refusal: the old values are still lost.
+        // Once a loss is recorded, the counts no longer matter: applications may have recreated the keys, but the old
+        // values are still lost.
         if (lossEntry == null) {
             if (2 * keys.missingAtSource() <= keys.total()) {
                 return;

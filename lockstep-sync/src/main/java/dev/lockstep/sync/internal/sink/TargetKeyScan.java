@@ -20,8 +20,8 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Scans the target's keys in some slots, page by page, and skips the copy's metadata keys. Confined to one thread; the target may be
- * written to between two pages.
+ * Runs SCAN over the target's primaries, and passes on the copied keys of some slots, page by page. It skips the metadata keys, in which
+ * the copy stores its own state. Confined to one thread; the target may be written to between two pages.
  */
 public final class TargetKeyScan {
     /* The scan sees every key that exists throughout, unless its slot moves from a node that is not scanned yet to one that is. So
@@ -39,7 +39,9 @@ public final class TargetKeyScan {
 
     private final TargetNodes primaries;
     private final BitSet slots;
+    /** The databases and keys that are copied, and how the copy renames them. */
     private final KeySelection selection;
+
     private final PageHandler handler;
     private final ArrayDeque<NodeDatabase> remaining = new ArrayDeque<>();
     private final Map<TargetNode, BitSet> initialSlotsByNode;
@@ -83,7 +85,7 @@ public final class TargetKeyScan {
         }
     }
 
-    /** A key that is not renamed has the same slot on both sides. */
+    /** Whether the node may hold keys of the wanted slots. If the copy renames keys, their slots change, so any node may. */
     private boolean mayHaveKeys(TargetNode primary) {
         BitSet nodeSlots = initialSlotsByNode.get(primary);
         return nodeSlots == null || selection.mapping().renamesKeys() || nodeSlots.intersects(slots);

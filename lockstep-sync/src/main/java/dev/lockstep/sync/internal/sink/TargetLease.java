@@ -19,10 +19,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A lease, stored as an expiring key in the target, that lets only one process at a time copy into it. Each named copy has its own, and so
- * has each member (one of several processes that divide a copy's slots). Thread-safe.
+ * A lease, stored as an expiring key in the target, that lets only one process at a time run a copy (a sync job). After a crash, the
+ * successor takes over when the lease expires. A second key, the epoch, counts the acquisitions. Thread-safe.
  *
- * <p>After a crash, the successor takes over when the lease expires. A second key, the epoch, counts the acquisitions.
+ * <p>Copies with {@code --copy-name} may share a target, and each has its own lease. A copy may also be divided by slots among several
+ * processes, its members. Each member then has a lease, in addition to the lease of the whole copy.
  */
 public final class TargetLease {
     /* A paused process does not know that its lease has expired, and its requests may still be in transit. The Fence keeps the target from
@@ -43,8 +44,11 @@ public final class TargetLease {
     private final String instanceId;
     private final CopyOptions options;
     private final MetadataKeys metadataKeys;
+    /** Maintains this copy's entry in the target's list of named copies. */
     private final CopyRegistry registry;
+    /** Checks the slot assignment stored in the target, so that members and a single process never write at the same time. */
     private final Membership membership;
+
     private final String leaseKey;
     private final String epochKey;
     private volatile long epoch;
@@ -54,7 +58,7 @@ public final class TargetLease {
     /** Why this process lost the target; null if it has not. */
     private volatile @Nullable String lostReason;
 
-    /** Each run of a copy in this process has an instance of its own. */
+    /** Each instance gets a random ID, which distinguishes several runs within one process. */
     TargetLease(CopyRegistry registry, CopyOptions options) {
         this.options = options;
         this.registry = registry;
@@ -120,7 +124,7 @@ public final class TargetLease {
         confirmMembership(node, false);
     }
 
-    /** As {@link #acquire}, but takes no lease, and so works on a full server. */
+    /** Waits until nobody holds the lease. It writes nothing, and so works on a server that is out of memory. */
     public void awaitNoOwner(ServerConnection node) throws RetryLaterException, InterruptedException {
         LeaseRenewalDetector renewalDetector = new LeaseRenewalDetector();
         while (node.call("GET", leaseKey).bytes() != null) {
@@ -128,6 +132,7 @@ public final class TargetLease {
         }
     }
 
+    /** Sleeps for one poll interval. Throws instead if the lease's TTL shows that its holder is alive and still renews it. */
     private void pollOwner(ServerConnection node, LeaseRenewalDetector renewalDetector)
             throws RetryLaterException, InterruptedException {
         String holder = node.call("GET", leaseKey).string();
@@ -208,6 +213,7 @@ public final class TargetLease {
         if (storedEpoch != null) {
             return storedEpoch.equals(Long.toString(epoch));
         }
+        // A cut-over hands the target over to the application, and leaves a marker that forbids further copying.
         String cutOverRejection = CutOverMark.rejectionReason(CutOverMark.read(node), options);
         if (cutOverRejection != null) { // a later process cut over while this one was frozen
             lostReason = cutOverRejection;
@@ -215,6 +221,8 @@ public final class TargetLease {
         }
         boolean empty = node.keyspace().isEmpty();
         String serverRunId = runId(node);
+        // A server with data is recognised as the target by its run ID, by the entry of a known named copy, or by this
+        // member's slot assignment.
         if (!empty
                 && !knownRunIds.contains(serverRunId)
                 && !registry.listsKnownCopy(node)
@@ -248,7 +256,10 @@ public final class TargetLease {
                 RespCommand.of("SET", epochKey, Long.toString(epoch)));
     }
 
-    /** Deletes the lease, so that a successor need not wait. A first owner that has begun no copy leaves no key behind. */
+    /**
+     * Deletes the lease, so that a successor need not wait. Also deletes the epoch if this was the first acquisition and no copy was
+     * recorded.
+     */
     void release(ServerConnection node) throws RetryLaterException, InterruptedException {
         if (owner.equals(node.call("GET", leaseKey).string())) {
             boolean unused = epoch == 1

@@ -29,8 +29,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One source shard's connections to all primaries of the target, plus one for the copy's progress records. The first failure or topology
- * change ends them all. Confined to one thread.
+ * The connections with which one source shard is copied: one to each primary of the target, and an extra connection to the owner of slot 0,
+ * which stores the copy's progress (its records). Confined to one thread.
+ *
+ * <p>The slot routing is fixed. After a failure or a change of primary, the caller closes this object and opens a new instance.
  */
 public final class TargetNodes implements SlotRouting, AutoCloseable {
 
@@ -44,7 +46,12 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     private final List<TargetNode> all;
     private final TargetNode recordsNode;
     private final KeySelection selection;
+    /**
+     * Blocks (fences) the connections of earlier instances and processes, so that their delayed writes are never executed. It identifies
+     * them by client name.
+     */
     private final Fence fence;
+
     private final String clientName;
     /** Whether these connections may write: the lease was confirmed, and former writers were fenced. */
     private boolean isAdmitted;
@@ -57,6 +64,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         this.selection = context.selection();
         this.sharded = target.isSharded();
         List<NodeAddress> owners = slotOwners(target);
+        // Limits the unanswered bytes of all these connections together.
         RequestBudget budget = new RequestBudget(context.memory());
         this.recordsNode = context.newUnconnectedNode(owners.get(0), budget);
         for (NodeAddress owner : owners) {
@@ -68,7 +76,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         this.clientName = fence.registerWriter();
     }
 
-    /** For each slot the primary that owns it; one for a target that is not sharded. */
+    /** The address of each slot's primary, indexed by slot. An unsharded target has a single entry. */
     static List<NodeAddress> slotOwners(ServerAccess target) throws RetryLaterException {
         Topology topology = target.topology();
         for (Shard shard : topology.shards()) {
@@ -224,7 +232,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         return sent.join();
     }
 
-    /** What INFO of each primary says now. */
+    /** Reads INFO from each primary. */
     public List<ServerFacts> readFacts() throws RetryLaterException, InterruptedException {
         List<ServerFacts> facts = new ArrayList<>();
         List<ServerConnection> primaries = connections();

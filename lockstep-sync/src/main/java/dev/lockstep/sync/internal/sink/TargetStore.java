@@ -18,8 +18,11 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads and writes the progress that a copy stores in its target: a record for each source shard, and a checkpoint (stream offset) for each
- * slot. Confined to one thread.
+ * Reads and writes the progress that a copy stores in its target, so that it can resume after a restart. Confined to one thread.
+ *
+ * <p>One hash holds a record for each source shard, with the replication offset from which to resume. In addition, each target slot has a
+ * hash of checkpoints: the offset of each source shard that this slot has applied. Checkpoints are valid only for one full copy (one
+ * transfer of a shard's snapshot).
  */
 public final class TargetStore {
 
@@ -27,6 +30,7 @@ public final class TargetStore {
 
     private final TargetNodes primaries;
     private final ServerConnection connection;
+    /** Marker fields in many slots, whose absence reveals that the target has lost data; null until they are watched. */
     private @Nullable Canaries canaries;
 
     public TargetStore(TargetNodes primaries) {
@@ -53,7 +57,7 @@ public final class TargetStore {
         return CopyRecord.parse(connection.call("HGETALL", metadataKeys.recordsKey()), metadataKeys);
     }
 
-    /** Records the selection and the source. Must precede the record of any shard. */
+    /** Records which keys are copied, and from which source. Call it before any shard's record is written. */
     public void write(KeySelection selection, DeploymentIdentity source)
             throws RetryLaterException, InterruptedException {
         connection.call(
@@ -89,7 +93,8 @@ public final class TargetStore {
     }
 
     /**
-     * Writes a shard's record. If canaries (markers that reveal data loss in the target) are watched, the record is stored with them first.
+     * Writes a shard's record. A duplicate is first stored beside each canary, so that a server that restarts with old data shows how far
+     * it had got.
      */
     public void write(ShardRecord record) throws RetryLaterException, InterruptedException {
         if (canaries != null) {

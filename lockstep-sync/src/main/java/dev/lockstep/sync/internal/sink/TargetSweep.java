@@ -28,8 +28,11 @@ import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Scans the copied keys in some slots of the target, to delete stale keys or to restore true expiry times (a lagging copy extends them by a
- * grace period). Skips the copy's metadata keys. A database of -1 means all databases. Confined to one thread.
+ * Bulk operations on the copied keys in some slots of the target. Confined to one thread.
+ *
+ * <p>It deletes or counts keys, such as those that the source no longer has. It also removes the grace: extra time that a lagging copy adds
+ * to expiry times, so that no key expires before its renewal arrives. The keys in which the copy stores its own state are skipped. A
+ * database of -1 means all databases.
  */
 public final class TargetSweep {
 
@@ -68,7 +71,10 @@ public final class TargetSweep {
         });
     }
 
-    /** Removes the keys that are known not to be in this set. */
+    /**
+     * Deletes the keys that the source is known to lack. The set may cover only one hash partition of the source's keys; keys outside that
+     * partition are kept.
+     */
     public void deleteAllExcept(KeyHashSet sourceKeys) throws RetryLaterException, InterruptedException {
         newScan(-1, (primary, database, keys) -> {
                     keys.removeIf(key -> !sourceKeys.isKnownAbsent(database, ByteBuffer.wrap(key)));
@@ -77,7 +83,7 @@ public final class TargetSweep {
                 .run();
     }
 
-    /** As {@link #deleteAllExcept(KeyHashSet)}, but scans only if this list of the target's keys is not complete. */
+    /** Deletes the keys of {@code targetKeys} that the source is known to lack. Scans the target only if that list is incomplete. */
     public void deleteAllExcept(KeyHashSet sourceKeys, KeyList targetKeys)
             throws RetryLaterException, InterruptedException {
         Map<TargetNode, List<byte[]>> page = new HashMap<>();
@@ -205,6 +211,8 @@ public final class TargetSweep {
         ServerConnection node = primary.connection();
         ExpiryQuery expiryQuery = node.expiryQuery();
         long[] expiresAtMillis = new long[keys.size()];
+        // PEXPIRETIME needs no current time, hence the 0 below. Older servers have only PTTL, which the else branch
+        // converts.
         if (expiryQuery == ExpiryQuery.ABSOLUTE) {
             int[] index = {0};
             callForEach(
@@ -247,8 +255,8 @@ public final class TargetSweep {
         if (keys.isEmpty()) {
             return;
         }
-        // Removing the grace is not throttled. It starts over whenever the stream lags by a second,
-        // and each throttled page would cause such a lag.
+        // Only deletions are rate-limited. Removing the grace restarts whenever the replication stream lags by a
+        // second, and waiting for the rate limit would cause such a lag.
         boolean throttled = Arrays.equals(command, UNLINK);
         if (throttled) {
             primary.throttleKeys(keys.size());

@@ -35,8 +35,11 @@ public final class AbandonmentWatcher implements AutoCloseable {
     /** Compares the write activity of the followed server with that of one former primary. */
     private final class PrimaryPair {
         final NodeAddress followed;
+        /** Declares the followed server abandoned if the former primary gets client writes, and remembers whether it was flushed since. */
         final AbandonmentPolicy policy = new AbandonmentPolicy();
+        /** Detects client writes and flushes from INFO counters. The null means that no earlier run ID is known. */
         final WriteProbe followedProbe = new WriteProbe(connections, null);
+        /** The same probe for the former primary, which the source URI names. */
         final WriteProbe uriProbe;
 
         PrimaryPair(NodeAddress uriServer, NodeAddress followed) {
@@ -49,7 +52,12 @@ public final class AbandonmentWatcher implements AutoCloseable {
     private final String commandName;
     private final LongSupplier nanoClock;
     private final SourceNodes connections;
+    /**
+     * Detects the second case: new connections to the address reach another primary, while the copy's open connections stay with the
+     * followed server.
+     */
     private final AddressMoveDetector addressMoves;
+
     private final Thread thread = new Thread(this::pollUntilClosed, "lockstep-abandonment");
 
     /** By the address of the former primary. */
@@ -116,6 +124,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
         }
     }
 
+    /** Checks both cases, and updates {@code problem}. */
     private synchronized void poll() throws InterruptedException {
         Shard shard = isStandalone() ? source.shards().get(0) : null;
         Node followed = shard == null ? null : shard.primary();
@@ -150,6 +159,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
             }
         }
         problem = newProblem;
+        // No other primary is left, so flushes may be applied again.
         if (formerPrimaries.isEmpty() && !addressMoves.leadsElsewhere()) {
             isFlushBlocked = false;
         }
@@ -158,6 +168,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
         }
     }
 
+    /** The servers that the URI names and that may still act as primaries, other than the followed server. */
     private List<Node> formerPrimaries(Shard shard, Node followed) {
         primaryRunIds.put(followed.address(), followed.runId());
         for (Node node : shard.replicas()) {
@@ -173,7 +184,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
                 .toList();
     }
 
-    /** What was seen and what to do; null unless the followed server is abandoned. Never blocks. */
+    /** A message for the operator, with the cause and the remedy; null unless the followed server is abandoned. Never blocks. */
     public @Nullable String problem() {
         return problem;
     }
@@ -213,12 +224,14 @@ public final class AbandonmentWatcher implements AutoCloseable {
         }
         synchronized (this) {
             poll();
-            // After a move, no new connection can ask the followed server about flushes.
+            // Block until the other primary is gone if a flush was seen. After an address move the followed server
+            // cannot be queried, so missing keys count as a flush.
             if (isFlushBlocked
                     || (hasMissingKeys && addressHasMoved)
                     || pairs.values().stream().anyMatch(pair -> pair.policy.isFlushed())) {
                 throw blockFlush();
             }
+            // If the server's counters cannot show a flush, pause only while it is abandoned.
             if (hasMissingKeys
                     && pairs.values().stream()
                             .anyMatch(pair -> pair.policy.isAbandoned() && !pair.followedProbe.canDetectFlushes())) {

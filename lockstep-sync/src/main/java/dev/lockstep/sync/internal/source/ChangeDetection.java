@@ -51,7 +51,7 @@ public record ChangeDetection(Kind kind, boolean certain, String fallbackReason)
         public void onDisconnected(String reason) {}
     };
 
-    /** The best kind that all of these primaries allow. Changes nothing there. */
+    /** Finds the best kind that all these primaries allow, by opening trial subscriptions. It changes no server setting. */
     public static ChangeDetection probe(ServerAccess source, List<NodeAddress> primaries)
             throws RetryLaterException, InterruptedException {
         String noTracking = trackingRefusal(source, primaries);
@@ -83,7 +83,7 @@ public record ChangeDetection(Kind kind, boolean certain, String fallbackReason)
         return new ChangeDetection(Kind.EVENTS, certain, noTracking);
     }
 
-    /** How one of these primaries refuses to track changes; null if none does. */
+    /** Describes the error with which a primary permanently refuses client tracking; null if all accept it. */
     public static @Nullable String trackingRefusal(ServerAccess access, List<NodeAddress> primaries)
             throws RetryLaterException, InterruptedException {
         for (NodeAddress node : primaries) {

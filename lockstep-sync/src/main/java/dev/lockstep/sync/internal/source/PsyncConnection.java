@@ -35,26 +35,26 @@ import org.slf4j.LoggerFactory;
  */
 final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHandler {
 
-    /* The server takes sync for a replica. It counts acknowledging replicas for WAIT, and FAILOVER promotes one that
-     * has acknowledged everything. Neither may apply to sync, whose data cannot be read or promoted. (A primary that
-     * got FAILOVER while sync acknowledged its offset became a replica of port 0, and refused writes until the
-     * failover was aborted by hand.) So sync always acknowledges offset 0 to a primary. The cost: on an orderly
-     * shutdown a primary waits shutdown-timeout, 10 s, for its replicas, unless that is turned off. A replica gets
-     * the true offset: it has neither WAIT nor FAILOVER, its shutdown waits a second at most, and it drops the
-     * connection when it is promoted. If the user may not call INFO, the node is assumed to be a primary.
-     * min-replicas-to-write counts every replica that acknowledges, at any offset.
-     * Only reading from a replica avoids that.
+    /* The server treats this connection as a replica. That has side effects, because Lockstep can neither serve reads nor be promoted.
      *
-     * REPLCONF GETACK in the stream is not answered: it comes from a client's WAIT.
+     * Acknowledgements: WAIT counts the replicas that have acknowledged an offset, and FAILOVER promotes such a replica. A FAILOVER to
+     * Lockstep would make the primary refuse writes until it is aborted by hand. So a primary always gets offset 0, as does a node that
+     * refuses INFO. The cost is that an orderly shutdown of the primary waits for shutdown-timeout (10 s), unless that is turned off. A
+     * replica gets the true offset: it has neither WAIT nor FAILOVER, its shutdown waits a second at most, and it drops the connection when
+     * it is promoted. REPLCONF GETACK comes from a client's WAIT, and is not answered.
      *
-     * The server's INFO lists sync with the port that it announces. Without one it shows 0, which clients that look for replicas
-     * there skip or fail to reach. Sentinel lists port 0 as a replica that is down and never promoted, and keeps it until SENTINEL
-     * RESET. It ignores a port that cannot exist. So sync announces such a port in a Sentinel group, whose clients ask the
-     * sentinels. Elsewhere it announces none, because some clients fail to parse such a port in INFO. */
+     * min-replicas-to-write counts this connection at any offset. Only reading from a replica avoids that.
+     *
+     * Announced port: without one, INFO shows port 0, which clients skip or fail to reach. But Sentinel would list it as a replica that is
+     * down, until SENTINEL RESET. Sentinel ignores an invalid port, so an invalid port is announced in a Sentinel group. Elsewhere none is
+     * announced, because some clients fail to parse it in INFO. */
 
     private static final Logger LOG = LoggerFactory.getLogger(PsyncConnection.class);
 
-    /** In a failover, the promoted replica seems to have left its shard until the others learn of it. */
+    /**
+     * How many ticks a node may seem detached (no longer part of its shard) before the connection ends. In a failover, a promoted replica
+     * looks detached until the other nodes learn of it.
+     */
     private static final int MAX_DETACHED_TICKS = 15;
 
     /** After so many silent ticks a node counts as dead if it answers no other connection either. */
@@ -69,7 +69,12 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     private final Spool spool;
     private final SourceSettings settings;
     private final SourceListener listener;
+    /**
+     * Chooses the node, and reconnects. Its {@code onRefused}, {@code onConnectionLost} and {@code pause} end this connection and retry
+     * later; its {@code stop} is final.
+     */
     private final PsyncSource owner;
+
     private final PsyncDecoder decoder = new PsyncDecoder(this);
     private @Nullable ServerLink link;
     private @Nullable Generation generation;
@@ -79,6 +84,10 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     private int silentTicks;
     private int ticksDetached;
     private boolean saveFailed;
+    /**
+     * FIT if the node sends its shard's stream, BRANCHED if it has split off from the primary, FOREIGN if it follows a former primary or a
+     * server outside the shard.
+     */
     private ReplicaFitness fitness = ReplicaFitness.FIT;
     /** Why this replica's keys may differ from its primary's; null if nothing suggests that. */
     private @Nullable String keyMismatchReason;
@@ -149,6 +158,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (current == null || !current.canContinue() || !current.isContinuedBy(replication)) {
             return false;
         }
+        // The last offset that the node has under the spool's replication ID.
         long last = replication.offsetIn(current.replicationId());
         return current.endOffset() <= last
                 && current.endOffset() + 1 >= info.number("repl_backlog_first_byte_offset", 0);
@@ -235,9 +245,11 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
 
     private void psync() {
         Generation current = spool.current();
+        // psyncName() builds the command, which a service may have renamed. "? -1" requests a snapshot.
         RespCommand command = settings.psyncName().forNode(node).command("?", "-1");
         if (current != null && current.canContinue()) {
             generation = current;
+            // Resume only if the node has every write that the target has already applied.
             if (serverInfo == null || current.isContinuedBy(serverInfo)) {
                 command = settings.psyncName()
                         .forNode(node)
@@ -354,6 +366,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
 
     /** @param serverOffset how much of the stream the server had written before this connection was made */
     private void startStreaming(Generation current, long serverOffset) {
+        // Arrival times are recorded to interpret the relative TTLs that Redis before 7.0 replicates.
         current.arrivals()
                 .onConnected(
                         current.endOffset(),
@@ -362,6 +375,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         receivingSnapshot = false;
         streaming = true;
         owner.nodes().clearAvoided();
+        // Allows short pauses between socket reads, so that each read brings more data.
         link().enablePacing();
         LOG.debug("Receiving the replication stream of {} from offset {}", node, current.endOffset());
         owner.setState(new SourceState.Streaming(current));

@@ -21,10 +21,10 @@ final class PsyncDecoder {
 
     /** Receives the decoded parts. An exception that it throws ends the connection. */
     interface PsyncHandler {
-        /** A full copy begins: its snapshot is of this position. */
+        /** The server replied +FULLRESYNC. A snapshot at this replication ID and offset follows. */
         void onFullResync(String replicationId, long offset) throws IOException;
 
-        /** The snapshot has so many bytes; -1 if the server does not know. */
+        /** @param length the snapshot's size in bytes; -1 if the server does not announce it */
         void onSnapshotStart(long length) throws IOException;
 
         void onSnapshotData(ByteBuf bytes) throws IOException;
@@ -39,7 +39,10 @@ final class PsyncDecoder {
         /** The server refused with this error. Nothing follows. */
         void onRefused(String error);
 
-        /** The server sends a snapshot at once, because it took the command for SYNC: it tells the two apart by the name sent. */
+        /**
+         * The server treated the command as the legacy SYNC, and sent a snapshot without a reply line. It distinguishes the two by name, so
+         * this can happen with a renamed PSYNC.
+         */
         void onLegacySyncReply();
     }
 
@@ -100,7 +103,7 @@ final class PsyncDecoder {
         }
     }
 
-    /** Ignores all further bytes, also the rest of those that it is being fed. */
+    /** Ignores all further input, including the rest of the current buffer. */
     void stop() {
         phase = Phase.STOPPED;
     }

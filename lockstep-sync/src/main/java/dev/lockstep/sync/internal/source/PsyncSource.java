@@ -30,9 +30,9 @@ public final class PsyncSource implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(PsyncSource.class);
 
-    /* Received bytes are written to the spool before more are read, so the server's output buffer holds only what is in transit. If
-     * the spool is full, the connection is closed: see Spool. A snapshot that does not fit stops the source for good, because each
-     * attempt costs the server a fork. */
+    /* Received bytes are written to the spool before more are read, so the server's output buffer holds only what is in transit. If the
+     * spool is full, the connection is closed, since the server would otherwise buffer the stream in its own memory. If a snapshot does not
+     * fit, there is no retry, because each attempt costs the server a fork. */
 
     /** Chooses the node to connect to. Called on the event loop; must not block. */
     @FunctionalInterface
@@ -56,10 +56,10 @@ public final class PsyncSource implements AutoCloseable {
             return null;
         }
 
-        /** Has {@link #get} leave out a node unless it is the primary. */
+        /** Excludes a node from the selection, unless it is the primary. */
         default void avoid(NodeAddress node) {}
 
-        /** A stream has begun. When it ends, the avoided nodes may be fit again. */
+        /** Makes the avoided nodes eligible again. Called once streaming has begun. */
         default void clearAvoided() {}
     }
 
@@ -166,7 +166,7 @@ public final class PsyncSource implements AutoCloseable {
         failures = 0;
     }
 
-    /** No node accepted the connection; another attempt follows. */
+    /** Handles an attempt that failed before replication began, and schedules the next attempt. */
     void onRefused(String reason) {
         LOG.debug("No replication link, retrying: {}", reason);
         disconnect(reason);
@@ -246,7 +246,9 @@ public final class PsyncSource implements AutoCloseable {
         loop.schedule(this::connect, delayNanos, TimeUnit.NANOSECONDS);
     }
 
-    /** Ends the connection, and receives nothing for a while. */
+    /**
+     * Disconnects because the spool cannot be written. Reconnects when a full spool has room again, or otherwise after the maximum backoff.
+     */
     void pause(String reason, boolean isSpoolFull) {
         disconnect(reason);
         state = new SourceState.Waiting();

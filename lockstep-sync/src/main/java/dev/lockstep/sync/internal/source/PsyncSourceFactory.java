@@ -23,9 +23,13 @@ public final class PsyncSourceFactory {
     private final ServerAccess source;
     private final SourceSettings settings;
 
-    /** Shared by all shards, so that their socket reads are paced together. */
+    /** Shared by all shards, so that their connections batch their socket reads by pausing at the same times. */
     private final ServerLinkOpener opener;
 
+    /**
+     * @param psync the name under which each node offers PSYNC, which a managed service may have renamed. Nodes with their own configured
+     *     name are preferred.
+     */
     public PsyncSourceFactory(ServerAccess source, PsyncName psync, LongSupplier wallClockMillis) {
         this.source = source;
         this.opener = source.opener();
@@ -73,7 +77,8 @@ public final class PsyncSourceFactory {
 
             @Override
             public void avoid(NodeAddress node) {
-                // If a renamed PSYNC is configured only for this node, the primary may refuse it permanently.
+                // Keep using this replica if a renamed PSYNC is configured for it but not for its primary, which might
+                // refuse the command.
                 if (!settings.psyncName().isUnknownAtPrimary(node, primary())) {
                     avoided.add(node);
                 }

@@ -38,7 +38,7 @@ public record PsyncSupport(Verdict verdict, String reason) {
     /** From the best to the worst. */
     public enum Verdict {
         SUPPORTED,
-        /** The server cannot be asked without a snapshot, and waiting does not help. */
+        /** Support cannot be probed without triggering a snapshot, and a retry would not help. */
         UNKNOWN,
         /** The server did not answer, or replied with a transient error. */
         NOT_READY,
@@ -65,6 +65,7 @@ public record PsyncSupport(Verdict verdict, String reason) {
     private static final class NodeProbe {
         private final ServerAccess source;
         private final NodeAddress node;
+        /** Builds the PSYNC command, which a managed service may have renamed. */
         private final PsyncName name;
         /** The result of the last {@link #attempt}, if that did not throw. */
         private PsyncSupport attemptResult = SUPPORTED;
@@ -77,6 +78,7 @@ public record PsyncSupport(Verdict verdict, String reason) {
 
         PsyncSupport run() throws InterruptedException {
             try {
+                // findRefusal() may repeat the attempt. It returns the error if that persists, and null on success.
                 String refusal = CommandProbe.findRefusal(source, node, "REPLCONF or " + name, this::attempt);
                 return refusal == null ? attemptResult : new PsyncSupport(Verdict.REFUSED, refusal);
             } catch (RetryLaterException e) {
@@ -127,6 +129,7 @@ public record PsyncSupport(Verdict verdict, String reason) {
             }
         }
 
+        /** Throws if the reply is an error, unless that error proves that PSYNC exists and is permitted. */
         private void requireRecognized(Reply psync) {
             if (psync instanceof Reply.Failure failure
                     && !PSYNC_HAS_RUN.matcher(failure.text()).find()) {

@@ -46,6 +46,8 @@ public final class SourceChecks {
                         ? "Raise"
                         : "Lower repl-backlog-size to " + (suggestedBacklogBytes >> 10) + "kb, or raise")
                 + " maxmemory to more than " + (((usedBytes + backlogBytes) >> 20) + 1) + "mb";
+        // It is also only a warning if the backlog exists already, or if the server evicts anyway and the backlog is
+        // at most 1% of its limit.
         boolean hasBacklog = server.number("repl_backlog_active") == 1;
         boolean isNegligible =
                 server.mayEvict() && server.number("evicted_keys") > 0 && backlogBytes <= limitBytes / 100;
@@ -83,10 +85,11 @@ public final class SourceChecks {
     }
 
     /**
-     * Finds a primary whose replication ID the target's copy does not know. Only a full copy can count which keys it lacks.
+     * Reports a primary whose replication IDs match none that an earlier run stored in the target. It may have restarted without its data.
+     * That is only a warning, since missing keys can be counted only once a snapshot has been received.
      *
-     * @param recordedIds the replication IDs in the target's records
-     * @param hasRecordedLoss whether an earlier run has counted the missing keys, and stopped
+     * @param recordedIds the replication IDs stored in the target
+     * @param hasRecordedLoss whether an earlier run has confirmed a loss and stopped; the check then fails
      */
     public static Optional<Finding> checkDataLoss(
             List<ServerFacts> servers, List<String> recordedIds, boolean hasRecordedLoss) {

@@ -33,7 +33,7 @@ public final class SourceNodes implements AutoCloseable {
 
     private static final byte[] EXISTS = ascii("EXISTS");
 
-    /** A primary's slots, and its position at the same moment. */
+    /** A primary's slots, and its replication ID and offset, read in one transaction. */
     public record SlotsAtPosition(SlotView slots, Position position) {}
 
     private final ServerAccess source;
@@ -118,7 +118,7 @@ public final class SourceNodes implements AutoCloseable {
         return connectionTo(primary);
     }
 
-    /** The connection to a node. It replaces one that is lost. */
+    /** Returns the cached connection to a node, or a new connection if it is missing or lost. */
     public ServerConnection connectionTo(Node node) throws RetryLaterException, InterruptedException {
         return connectionTo(List.of(node)).get(0);
     }

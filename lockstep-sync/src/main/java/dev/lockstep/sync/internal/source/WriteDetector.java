@@ -28,11 +28,11 @@ public final class WriteDetector {
     public static final List<RespCommand> SAMPLE_COMMANDS =
             List.of(RespCommand.of("INFO"), RespCommand.of("INFO", "commandstats"));
 
-    /** Writing commands that reach replicas under another name. */
+    /** Write commands that are replicated under another name, such as BLPOP as LPOP. */
     private static final Pattern REWRITTEN =
             Pattern.compile("b[lrz].*pop.*|blmove|[lz]mpop|spop|h?incrbyfloat|migrate|xreadgroup|xautoclaim|xgroup");
 
-    /** Commands that reach replicas and change no value. What a script writes is counted by itself. */
+    /** Commands that are replicated but do not count as writes. The commands that a script runs have their own entries in commandstats. */
     private static final Pattern HARMLESS =
             Pattern.compile("ping|select|multi|exec|s?publish|replconf|pfcount|eval.*|fcall.*|script.*|cluster.*");
 
@@ -50,10 +50,13 @@ public final class WriteDetector {
     }
 
     /**
-     * @param calls by command; empty if the server does not show them
-     * @param changes since the last save; negative if the server does not show them
+     * The counters at one point in time.
+     *
+     * @param calls the number of calls by command name; empty if the server does not show them
+     * @param changes the change counter; negative if the server does not show it
      * @param saves how many saves have begun, as far as the server shows it
-     * @param countsExec whether a transaction with an INFO counts as a change, as in Redis 6.0. The copy sends such transactions
+     * @param countsExec whether a transaction that contains INFO increments the change counter, as in Redis 6.0. Lockstep itself sends such
+     *     transactions.
      */
     record CounterSample(
             Map<String, Long> calls,
@@ -75,13 +78,16 @@ public final class WriteDetector {
                     ServerVersion.of(info).isRedisBefore(6, 2));
         }
 
-        /** A service may show a word instead. */
+        /** Parses a numeric field. A managed service may omit it, or show text instead. */
         private static long number(InfoText info, String name, long otherwise) {
             String value = info.field(name);
             return value != null && value.matches("\\d{1,18}") ? Long.parseLong(value) : otherwise;
         }
 
-        /** The calls that may count as a change, and change no value. PFCOUNT only reads, but keeps its sum in the value. */
+        /**
+         * The number of calls that may increment the change counter without changing data. PFCOUNT does so when it caches its result in the
+         * key.
+         */
         long harmlessCalls() {
             return calls("pfcount") + (countsExec ? calls("exec") : 0);
         }
@@ -122,7 +128,7 @@ public final class WriteDetector {
         return detector;
     }
 
-    /** Whether these answers to the {@link #SAMPLE_COMMANDS} show a counter. A count of changes that stands at 0 may be a constant. */
+    /** Whether a sample has command statistics or a positive change counter. A change counter of 0 may be a constant. */
     public static boolean hasUsableCounters(List<Reply> replies) {
         CounterSample sample = CounterSample.of(replies);
         return !sample.calls().isEmpty() || sample.changes() > 0;
@@ -143,7 +149,8 @@ public final class WriteDetector {
                 commands.add(name);
             }
         });
-        // CONFIG RESETSTAT hides the calls before it.
+        // False if the statistics are missing, or a count has dropped (CONFIG RESETSTAT). Write calls may then have
+        // been missed.
         boolean allCounted = !current.calls().isEmpty()
                 && !before.calls().isEmpty()
                 && before.calls().entrySet().stream().allMatch(each -> current.calls(each.getKey()) >= each.getValue());
@@ -187,7 +194,7 @@ public final class WriteDetector {
         return before.saving() && sameSave && current.changes() == 0 ? 0 : -1;
     }
 
-    /** Asks about the commands that the server has not run before. */
+    /** Uses COMMAND INFO to find out which of the newly seen commands are writes. */
     private void lookUpNewCommands(CounterSample sample, ServerConnection server)
             throws RetryLaterException, InterruptedException {
         List<String> names = sample.calls().keySet().stream()

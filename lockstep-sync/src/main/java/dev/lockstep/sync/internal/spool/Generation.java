@@ -13,8 +13,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One snapshot of a source shard (or a known start position) with the replication stream that follows it, buffered in a folder of the
- * {@link Spool}. Each full resynchronization starts a new generation. Thread-safe; only the connection that fills it appends.
+ * One snapshot of a source shard and the replication stream that follows it, buffered on disk until the target has applied them.
+ * Thread-safe; only the replication connection appends.
+ *
+ * <p>Each full resynchronization starts a new generation, in its own folder of the spool (the shard's disk buffer). A generation has no
+ * snapshot if the target already had the data before its start. A position is a replication ID with an offset.
  */
 public final class Generation {
 
@@ -24,6 +27,7 @@ public final class Generation {
     private final Path folder;
     private final StreamLog stream;
     private final @Nullable SnapshotFile snapshot;
+    /** The spool's disk quota, its size of stream files (segments), and its background executor. */
     private final Spool.Shared shared;
 
     /**
@@ -32,7 +36,9 @@ public final class Generation {
     private volatile SpoolRecord record;
 
     private final ArrivalTimes arrivals = new ArrivalTimes();
+    /** The highest offset that any slot of the target is known to have applied; -1 if unknown. */
     private volatile long appliedOffset = -1;
+
     private boolean discarded;
 
     private Generation(
@@ -118,18 +124,18 @@ public final class Generation {
         return new KeyList(folder.resolve(name + ".keys"), shared.space());
     }
 
-    /** Whether the source can be asked to continue it, because nothing is missing before its end. */
+    /** Whether PSYNC can resume at the end of this generation. False while its snapshot is incomplete. */
     public boolean canContinue() {
         SnapshotFile arriving = snapshot;
         return record.snapshotBytes() == SpoolRecord.NONE || arriving == null || arriving.isComplete();
     }
 
-    /** Whether its stream passes through a position, and still has what follows it. */
+    /** Whether the position belongs to this stream, and the bytes after it have not been deleted. */
     public boolean contains(String replicationId, long offset) {
         return offset >= stream.start() && record.contains(replicationId, offset, stream.end());
     }
 
-    /** Whether its stream has passed through a position, kept or not. */
+    /** Whether the position belongs to this stream, even if that part has been deleted. */
     public boolean hasPassed(String replicationId, long offset) {
         return record.contains(replicationId, offset, stream.end());
     }

@@ -15,10 +15,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A list of key names in a temporary file, which saves a scan of the target. Thread-safe.
+ * A list of key names in a temporary file. A caller that must revisit some keys of the target can read this list instead of scanning the
+ * target. Thread-safe.
  *
- * <p>It borrows free space of the spool, the on-disk buffer for replication data. It is discarded as soon as that data needs the space, or
- * the disk fails, and its user must then scan after all.
+ * <p>The file borrows free space of the spool, the on-disk buffer for replication data. The list is discarded if that data needs the space,
+ * the disk fails, or a key name is too long. The caller must then fall back to a scan.
  */
 public final class KeyList implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(KeyList.class);

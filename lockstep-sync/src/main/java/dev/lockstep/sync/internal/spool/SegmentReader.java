@@ -8,8 +8,8 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads one segment file of a buffered replication stream block by block, and verifies each block's checksum. An offset is a replication
- * offset, and a position is a location in the file. Confined to one thread.
+ * Reads one segment file of a buffered replication stream block by block. A block is a length (4 bytes), a checksum (4 bytes) and the
+ * content. An offset is a replication offset, and a position is a location in the file. Confined to one thread.
  */
 final class SegmentReader {
     /* Reading ahead saves most system calls when blocks are small. It stops at the segment's known size, since bytes after that may
@@ -91,7 +91,7 @@ final class SegmentReader {
         return null;
     }
 
-    /** Copies what the block has from an offset on. */
+    /** Copies the current block's bytes from this offset on, as many as fit. Returns their number. */
     int copy(long offset, ByteBuffer into) {
         int skip = (int) (offset - blockOffset);
         int count = Math.min(blockLength - skip, into.remaining());
@@ -100,7 +100,7 @@ final class SegmentReader {
         return count;
     }
 
-    /** Whether so many bytes from the position on are in the window, if need be by reading them. */
+    /** Ensures that the window holds this many bytes from the current position on. Returns false if the file is too short. */
     private boolean fill(int bytes) throws IOException {
         if (position >= windowPosition && position + bytes <= windowPosition + window.limit()) {
             return true;

@@ -11,15 +11,20 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import org.jspecify.annotations.Nullable;
 
-/** A snapshot in a file, which can be read while it arrives. One thread appends, any may read. */
+/**
+ * An RDB snapshot that is being received into a file. One thread appends. Other threads may read meanwhile, and block until their bytes
+ * have arrived.
+ */
 public final class SnapshotFile implements SnapshotBytes {
     /* Readers have their own channel, because an interrupt closes the channel that the thread reads from. */
 
-    /** A waiting reader wakes only for so many bytes, since a source sends many small pieces. */
+    /** A waiting reader is woken only once this many bytes have arrived, since the source sends many small pieces. */
     private static final int WAKE_THRESHOLD_BYTES = 64 << 10;
 
     private final Path file;
+    /** The disk quota that this file shares with the buffered replication stream. */
     private final SpoolSpace space;
+
     private final FileChannel writeChannel;
     private final Object readLock = new Object();
     private @Nullable FileChannel reader;

@@ -167,7 +167,7 @@ public final class Spool implements AutoCloseable {
         return shared.space().hasRoom();
     }
 
-    /** Begins a generation with a snapshot of this position. */
+    /** Begins a generation for a full resynchronization, whose snapshot has this replication ID and offset. */
     public Generation beginCopy(String replicationId, long offset) throws IOException {
         return begin(
                 new StreamStart(replicationId, offset, 0), true); // database 0, since a SELECT follows each snapshot

@@ -13,7 +13,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** A replication stream in files: appended at its end, read anywhere, and released from its beginning. */
+/**
+ * An append-only log that buffers a replication stream on disk. It is a sequence of segment files, each made of checksummed blocks. It can
+ * be read at any replication offset, and old segments are deleted once they are no longer needed.
+ */
 final class StreamLog implements StreamBytes {
     /* One thread appends, and any thread reads or releases. Bytes are written at once and never fsynced. So they survive the death
      * of the process, which is the usual failure. If the machine dies, the checksums show how much is intact, and the source is
@@ -24,6 +27,7 @@ final class StreamLog implements StreamBytes {
 
     private final Path folder;
     private final int segmentBytes;
+    /** The disk quota, from which each block reserves its size. */
     private final SpoolSpace space;
 
     // Guarded by this.

@@ -26,7 +26,7 @@ final class StreamSegment {
 
     final Path file;
     final long start;
-    /** Where the content ends; of a segment that is not the last one, where the next one begins. */
+    /** The replication offset at which the content ends, and at which the next segment begins. */
     private volatile long end;
 
     private volatile long size;
@@ -50,7 +50,7 @@ final class StreamSegment {
         addToIndex(start, 0);
     }
 
-    /** An existing segment that another one follows at {@code end}. */
+    /** Opens an existing segment that is not the last, without verifying it. The next segment begins at {@code end}. */
     static StreamSegment openSealed(Path folder, long start, long end) throws IOException {
         StreamSegment segment = new StreamSegment(folder, start);
         segment.end = end;
@@ -77,9 +77,9 @@ final class StreamSegment {
     }
 
     /**
-     * Reads what is there from the beginning, and cuts off what follows the last intact block.
+     * Verifies all blocks, and truncates the file after the last intact block.
      *
-     * @return what was found and cut off; null if all was intact
+     * @return a warning that describes what was cut off; null if the file was intact
      */
     @Nullable
     String recover() throws IOException {

@@ -26,7 +26,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The text form of a {@link Deployment}: reads a URI, prints one with masked passwords. */
+/**
+ * Parses and formats the URI of a {@link Deployment}, such as {@code redis-sentinel://:secret@host1,host2/0?timeout=5s#mymaster}. The hosts
+ * become the seeds, from which the other servers are discovered. Formatting masks passwords.
+ */
 public record DeploymentUri(String uri) {
     /* java.net.URI is of no use here: it refuses several hosts in one authority. No message quotes the user info, nor
      * any part of a text that may be a piece of a password with an unescaped delimiter in it. */
@@ -192,7 +195,8 @@ public record DeploymentUri(String uri) {
     }
 
     private static Login loginFromFile(@Nullable String user, String option, Path file) {
-        // Only a regular file is read again: a shell's <(command) can be read only once.
+        // The flag allows the file to be read again later. That needs a regular file: a shell's <(command) can be read
+        // only once.
         return Login.of(user, secretFile(option, file), Files.isRegularFile(file));
     }
 
@@ -376,6 +380,7 @@ public record DeploymentUri(String uri) {
 
     private static Path path(String option, String name) {
         try {
+            // Like Path.of, but expands a leading ~.
             return TypedPath.of(name);
         } catch (InvalidPathException e) {
             throw new IllegalArgumentException(option + " is not a file name: " + e.getReason(), e);

@@ -21,8 +21,9 @@ import java.util.concurrent.ConcurrentHashMap;
 /**
  * A Netty resolver that bypasses the DNS caches of the JVM and of Netty after the connection to a host was lost. Thread-safe.
  *
- * <p>The JVM caches an address for 30 s, longer than a call waits. Both caches are case-sensitive and DNS is not, so this resolver looks
- * the name up with different letter case. No global setting changes, and TLS still sees the original name.
+ * <p>A failover may repoint a host name, but the JVM caches the old address for 30 s, longer than a call waits. Both caches are
+ * case-sensitive and DNS is not, so this resolver varies the letter case: {@code redis.example} is looked up as {@code Redis.example}, then
+ * as {@code rEdis.example}, and so on. No global setting changes, and TLS still sees the original name.
  */
 public final class CacheBypassingResolverGroup extends AddressResolverGroup<InetSocketAddress> {
 
@@ -49,7 +50,7 @@ public final class CacheBypassingResolverGroup extends AddressResolverGroup<Inet
                 : resolvers;
     }
 
-    /** Has the next connection look the name up again, at most once a second. */
+    /** Switches to the next spelling, at most once a second, so that the next connection misses the caches. */
     public static void invalidate(NodeAddress address, long nowNanos) {
         if (!Hosts.isIpLiteral(address.host()) && !address.isLoopback()) {
             VARIANT_BY_HOST.merge(
@@ -64,7 +65,7 @@ public final class CacheBypassingResolverGroup extends AddressResolverGroup<Inet
     /** Flips the case of the n-th letter if bit n of the mask is set. In ASCII the case bit is 0x20, the code of a space. */
     static String flipCase(String host, int caseMask) {
         char[] letters = host.toCharArray();
-        int bits = caseMask & 0xFFF; // a cache that never expires must not grow for ever
+        int bits = caseMask & 0xFFF; // limits the number of spellings, in case the DNS cache never expires
         for (int i = 0; i < letters.length && bits != 0; i++) {
             char lower = (char) (letters[i] | ' ');
             if (lower >= 'a' && lower <= 'z') {

@@ -48,6 +48,7 @@ public final class Dialer {
         this.effectiveDeployment = deployment;
         this.detectionDone = !detectProxy;
         client.setOptions(deployment.clientOptions());
+        // Unless the user has set a connect timeout, a handshake that times out gets more time at the next attempt.
         client.allowSlowHandshakes(deployment);
     }
 
@@ -107,6 +108,7 @@ public final class Dialer {
                     .thenCompose(pong -> rejectedWithError
                             ? CompletableFuture.completedFuture(true)
                             : closesOnHandshake(connection));
+            // A timeout that does not count time in which this process is stalled.
             StallAwareTimeout.start(
                     rejected,
                     3 * noHandshake.connectTimeout().toNanos(),
@@ -137,8 +139,8 @@ public final class Dialer {
     /** Synchronized because it switches the shared client's options, which Lettuce reads before {@code connectAsync} returns. */
     private synchronized CompletableFuture<StatefulRedisConnection<String, String>> open(
             Deployment settings, NodeAddress address) {
-        // isGreeted() means that the handshake is enabled. The client's options have it enabled if they fix no
-        // protocol version.
+        // Switch the options if they differ from the settings. Both sides mean "the handshake is enabled": isGreeted()
+        // for the settings, and an unset protocol version for the client.
         if (settings.isGreeted() != (client.getOptions().getConfiguredProtocolVersion() == null)) {
             client.setOptions(settings.clientOptions());
         }

@@ -15,7 +15,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The connection on which the topology watcher polls one server. After a loss it reconnects at once, and then with backoff.
+ * The connection on which the topology watcher polls one server. After a loss it reconnects at once, and then with backoff. It can also
+ * <em>redial</em>: replace a working connection, because DNS or a load balancer may now route the address to another server.
  *
  * <p>Confined to the watcher's thread, to which it hands Lettuce's events. Methods that return a due time return {@code Long.MAX_VALUE} if
  * nothing is scheduled.
@@ -75,7 +76,7 @@ public final class ProbeConnection<C extends StatefulConnection<String, String>>
         return connection;
     }
 
-    /** Begins to connect if it is time to. Returns when to call again. */
+    /** Starts connecting if there is no connection and the backoff has elapsed. Returns the time at which to call again. */
     public long connectIfDue(long nowNanos) {
         while (!retired.isEmpty() && nowNanos - retired.getFirst().retiredAtNanos >= PollBudget.MISMATCH_LINGER_NANOS) {
             discard(retired.removeFirst().connection);
@@ -93,8 +94,8 @@ public final class ProbeConnection<C extends StatefulConnection<String, String>>
     }
 
     /**
-     * Dials the address again if it is time to, since it may lead to another server by now. The present connection stays until the new
-     * one is open. Returns when to call again.
+     * Starts a redial if its backoff has elapsed. The current connection stays in use until the new one is open. Returns the time at which
+     * to call again.
      */
     public long redial(long nowNanos) {
         if (closed || connection == null || currentAttempt != null) {

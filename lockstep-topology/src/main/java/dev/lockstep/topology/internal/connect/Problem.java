@@ -20,9 +20,12 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Why one server cannot be used: a category, and a user-facing message with advice.
+ * Why one Redis server or sentinel cannot be used, derived from a connection failure or an error reply.
  *
- * @param permanent whether an early retry cannot help
+ * @param kind the broad category, such as authentication or TLS
+ * @param text a user-facing message with advice, in which "it" is the server
+ * @param permanent whether retrying soon cannot help
+ * @param cause the specific reason, such as a refused connection, for code that must distinguish them
  */
 public record Problem(Kind kind, String text, boolean permanent, ProblemCause cause) {
 

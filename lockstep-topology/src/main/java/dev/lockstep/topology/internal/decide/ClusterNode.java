@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param primary whether it is said to be a primary; else it is a replica
  * @param primaryId the id of the primary of a replica; null on a primary, or if the reporting node does not know
  * @param epoch the configuration epoch in which a primary claims its slots; on a replica that of its primary
- * @param noFailover whether it never takes over from its primary by itself ({@code nofailover})
+ * @param noFailover whether it never takes over from its primary by itself ("nofailover")
  * @param slots what it is said to own, in the order of the line; a replica owns nothing
  */
 public record ClusterNode(

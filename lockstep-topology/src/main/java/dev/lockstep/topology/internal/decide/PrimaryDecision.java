@@ -11,10 +11,15 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides which node is the primary of a shard: a pure function of the previously accepted primary and the current observations.
+ * Decides which node is the primary of a shard: a pure function of the previously accepted primary and the current observations. Around a
+ * failover the sources disagree: sentinels lag behind, and the old primary may still claim its role. The rules below find the new primary
+ * early, and avoid going back to the old one.
  *
- * <p>A <em>history</em> is a replication ID; a promoted replica's new history descends from its old primary's. A <em>reporter</em> names
- * the primary with a configuration epoch: each sentinel is one, and so is the merged slot map of a cluster.
+ * <p>A <em>history</em> is a replication ID. If a replica of a primary with history A is promoted, it gets a new history B: B descends from
+ * (or "continues") A, and A is its ancestor. Histories without a common ancestor are <em>unrelated</em>: they are different data sets.
+ *
+ * <p>A <em>reporter</em> names the primary with a configuration epoch. Each sentinel is a reporter, and so is the merged slot map of a
+ * cluster. The <em>grace period</em> is the 10 s after the accepted primary was last verified, that is, replied as the primary.
  *
  * @param accepted the primary from now on
  * @param changeReason why another node was accepted, for the log; null if none was
@@ -95,6 +100,7 @@ public record PrimaryDecision(
             return successor;
         }
         boolean graceExpired = nowNanos - previous.verifiedAtNanos() >= GRACE_PERIOD_NANOS;
+        // Rule 2, second part: no successor has appeared in time, so the stale primary is accepted after all.
         if (graceExpired && stale) {
             return revertTo(previous.primary(), previous.epoch(), observations, nowNanos);
         }
@@ -127,6 +133,10 @@ public record PrimaryDecision(
         return new PrimaryDecision(demoted ? previous.asDemoted() : previous, null);
     }
 
+    /**
+     * Whether the primary's address now leads to a primary that may lack the latest data. Either its history is an ancestor of the accepted
+     * history, or it does not continue that history while the former server may still be behind the same load balancer.
+     */
     private static boolean isStalePrimary(NodeState current, AcceptedPrimary previous, ShardObservations observations) {
         String history = historyOf(current);
         boolean continues = history.equals(previous.history())
@@ -149,6 +159,8 @@ public record PrimaryDecision(
         if (report == null || named == null || named.role() == null) {
             return new PrimaryDecision(previous, null);
         }
+        // Treat the named node as the previous primary (not demoted, no detached nodes), so that rules 3a to 3c can be
+        // applied.
         AcceptedPrimary start =
                 new AcceptedPrimary(named.address(), false, historyOf(named), report.epoch(), nowNanos, Set.of());
         // If the sentinels agree on a healthy primary, any second primary is a detached replica, not a successor.
@@ -181,6 +193,8 @@ public record PrimaryDecision(
             boolean alreadyDetached =
                     history != null && previous.detachedHistories().contains(history);
             if (!node.equals(current) && node.hasPrimaryRole() && history != null) {
+                // The current primary has answered a poll that was sent after this node became a primary, so both had
+                // the role at once.
                 if (alreadyDetached || current.polledAtNanos() > node.primarySinceNanos()) {
                     detachedHistories.add(history);
                 }
@@ -198,13 +212,17 @@ public record PrimaryDecision(
             return accept(
                     newest.primary(), newest.epoch(), observations, nowNanos, "somebody names it in a newer epoch");
         }
-        // Rule 3b.
+        // Rule 3b. The former primary is a replica now. Find the node that it follows, by replication ID or else by
+        // address.
         if (current != null && current.isReachableReplica()) {
             NodeState source = observations.primaryWithHistoryOf(current);
             NodeState followed = source != null ? source : observations.primaryOf(current);
             if (followed != null
                     && followed.isReachablePrimary()
                     && continuesHistory(followed, current, previous, observations)) {
+                // In two cases the followed node is accepted only after the grace period: it has older data and
+                // another process may be answering at the former primary's address, or it has unrelated data and DNS
+                // or a load balancer may still repoint that address.
                 boolean followsReplacedPrimary = observations.processMayHaveChanged()
                         && observations.histories().isDescendant(previous.history(), historyOf(followed));
                 boolean unrelated = observations.primaryAtSeed()
@@ -284,7 +302,10 @@ public record PrimaryDecision(
         return history.equals(current.history()) || observations.histories().isDescendant(history, previous.history());
     }
 
-    /** Of two successors, the descendant, else the one that forked later and so kept more writes, else the lower address. */
+    /**
+     * Chooses between two promoted nodes. Prefers a descendant of the other, then the node that forked at the higher offset
+     * ({@code parentCut}) and so kept more writes, then the lower address.
+     */
     private static NodeState preferredSuccessor(NodeState one, NodeState other, HistoryGraph histories) {
         ReplicationInfo oneInfo = Objects.requireNonNull(one.info());
         ReplicationInfo otherInfo = Objects.requireNonNull(other.info());

@@ -11,8 +11,11 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Groups the nodes of a Redis Cluster into shards whose names stay the same across failovers. Computed from the previous layout and the
- * current slot owners. Immutable.
+ * Groups the nodes of a Redis Cluster into shards whose names stay the same across failovers. For example, a shard that is named after its
+ * primary A keeps that name when A's replica takes over. Immutable.
+ *
+ * <p>Computed from the previous layout and a {@code SlotDecision}: the current nodes and slot owners, merged from all nodes' {@code CLUSTER
+ * NODES} replies.
  */
 public record ShardLayout(List<ShardEntry> shards) {
     /* A shard is a slot owner with its replicas. A primary without slots is a shard too, because it may get ASK redirections for slots that
@@ -101,8 +104,8 @@ public record ShardLayout(List<ShardEntry> shards) {
                     shardNameByOwner.put(ownerId, shard.name());
                 }
             }
-            // The remaining slot owners become new shards, as do nodes that report themselves as primaries without
-            // slots.
+            // The remaining slot owners become new shards, as do primaries without slots. myself() means that the
+            // entry comes from the node's own reply.
             slotsByOwner.keySet().stream().sorted().forEach(this::addShardIfNew);
             nodes.values().stream()
                     .filter(node ->
@@ -184,7 +187,10 @@ public record ShardLayout(List<ShardEntry> shards) {
             return shardNameByOwner.containsValue(name) || previous.findByName(name) != null;
         }
 
-        /** The shard to which a node belongs; null if that is unknown. */
+        /**
+         * The node's shard, which is the first that exists of: the shard that it owns, its primary's shard, its previous shard, and the
+         * shard that now owns the first slot that it claims. Null if there is none.
+         */
         private @Nullable String shardNameOf(ClusterNode node, int remainingHops) {
             String ownShard = shardNameByOwner.get(node.id());
             if (ownShard != null) {

@@ -103,7 +103,10 @@ public record ShardObservations(
         return nodes.values();
     }
 
-    /** The primary that a majority of all reporters names, in the highest epoch that a majority has reached; null without one. */
+    /**
+     * The primary that a majority of all reporters names, with the highest epoch that a majority has reached; null without a majority. For
+     * example, if all three sentinels name it, in epochs 7, 6 and 5, the epoch is 6.
+     */
     @Nullable
     NamedPrimary namedByMajority() {
         int quorum = reporterCount / 2 + 1;

@@ -17,6 +17,11 @@ import org.jspecify.annotations.Nullable;
  * Merges the {@code CLUSTER NODES} replies of all reachable nodes into one view of a Redis Cluster's slot owners and members. A pure
  * function of the previous decision and the replies.
  *
+ * <p>A node's reply is its <em>slot map</em>, with one <em>entry</em> (line) per known node; {@code myself()} marks the sender's own entry.
+ * A <em>claim</em> says that a node owns certain slots in a configuration epoch. For example, if the old primary A still claims slot 1 in
+ * epoch 3, and its promoted replica B claims it in epoch 4, B is the owner.
+ *
+ * @param slots the winning claims: the owner and epoch of each slot range
  * @param nodes every member by ID, from its own reply if there is one, with the address at which it is reached
  * @param majorityReplied whether more than half of the primaries with slots replied; if not, no node is dropped
  */
@@ -65,7 +70,8 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
     public static SlotDecision of(SlotDecision previous, List<ClusterReply> allReplies, Set<NodeAddress> disconnected) {
         List<ClusterReply> withSlots =
                 allReplies.stream().filter(SlotDecision::knowsSlots).toList();
-        // Start over if the previous members had no slots: a seed may have led to a node that has just been replaced.
+        // Start over if the previous members had no slots: the configured address may have led to a node that has just
+        // been replaced.
         boolean firstWithSlots = previous.slots.claims().isEmpty() && !withSlots.isEmpty();
         return firstWithSlots ? merge(NONE, withSlots, disconnected) : merge(previous, allReplies, disconnected);
     }
@@ -89,6 +95,8 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
                 }
             }
         }
+        // Choose two entries per node: the entry with the highest epoch for its slots, and preferably its own entry
+        // for its role.
         Map<String, ClusterNode> claims = new HashMap<>();
         Map<String, ClusterNode> preferredEntries = new HashMap<>();
         entriesByNodeId.forEach((id, entries) -> {
@@ -97,7 +105,8 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
         });
         boolean majorityReplied = hasMajorityReplied(claims, preferredEntries);
         SlotMap slots = assignSlots(previous.slots, claims, mapsByReporterId(replies), majorityReplied);
-        // A node that only lists itself was removed, unless it owns slots, or no other node answers.
+        // A node that no other node lists has been removed from the cluster, unless it owns slots or is the only node
+        // that replied.
         Set<String> members = new HashSet<>(listed);
         members.addAll(slots.byOwner().keySet());
         AddressChooser addressChooser = new AddressChooser(replies, disconnected);
@@ -197,8 +206,9 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
                 }
             }
         }
-        // Then, unless a higher epoch claims a slot or its previous owner was forgotten, that owner's own map decides.
-        // Without an up-to-date map from it, it keeps the slot.
+        // Then revisit the slots that had an owner before. The result above stands if its epoch is higher, or if the
+        // cluster has forgotten the previous owner. Otherwise the previous owner's own reply says who has the slot. If
+        // that reply is missing or outdated, the previous owner keeps the slot.
         Map<String, @Nullable String[]> ownersByNode = new HashMap<>();
         for (SlotMap.Claim accepted : previous.claims()) {
             ClusterNodes reply = mapsByReporterId.get(accepted.owner());

@@ -24,9 +24,11 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Detects that the primary's address (a DNS name or load balancer) has moved to another server while the old one still replies. After a
- * sign of a failover, it opens test connections for a minute, and checks which server they reach.
+ * sign of a failover, it opens test connections for a minute, and checks which server they reach. Reaching another primary than the current
+ * one is a "mismatch".
  *
- * <p>A "history" is a replication ID. Confined to the watcher's thread; never blocks.
+ * <p>A "history" is a replication ID. A promoted replica's new history descends from its former primary's history, whereas a server that
+ * restarts empty has an unrelated history. Confined to the topology watcher's thread; never blocks.
  */
 final class AddressMoveDetector {
 
@@ -87,8 +89,10 @@ final class AddressMoveDetector {
     }
 
     /**
-     * Checks the reachable primary for signs of a move, and opens a test connection if one is due. Returns when to call again;
-     * {@code Long.MAX_VALUE} if nothing is scheduled.
+     * Checks the reachable primary for signs of a move, and opens a test connection if one is due.
+     *
+     * @param primary the watcher's long-lived polling connection to the primary, with its latest reply
+     * @return the time at which to call again; {@code Long.MAX_VALUE} if nothing is scheduled
      */
     long poll(NodeProbe primary, long nowNanos) {
         ObservedServer before = currentPrimary;
@@ -134,6 +138,7 @@ final class AddressMoveDetector {
         probeInFlight = true;
         lastProbeNanos = nowNanos;
         probeCount++;
+        // Force a fresh DNS lookup.
         CacheBypassingResolverGroup.invalidate(address, nowNanos);
         CompletableFuture<ObservedServer> unused = context.dialer()
                 .connect(address)
@@ -202,13 +207,17 @@ final class AddressMoveDetector {
             consecutiveMismatches = 0;
             switchPrimary(current, observed);
         } else if (observed.status.info() != null) {
+            // Mismatches accumulate only for servers that report no history.
             consecutiveMismatches = 0;
         }
     }
 
     /**
-     * A primary is better if it descends from the current one. Unless it is an ancestor or was abandoned, it is also better if it has the
-     * data that the current one lost, or more replicas. Without histories, several consecutive mismatches decide.
+     * Whether the observed primary should replace the current primary. It should if it descends from the current primary. It should not if
+     * it is an ancestor, or was abandoned earlier. Otherwise it should if it has more replicas, or has the former primary's data while the
+     * current primary does not.
+     *
+     * <p>If neither server reports a history, several consecutive mismatches decide.
      */
     private boolean isBetter(ObservedServer observed, ObservedServer current) {
         ReplicationInfo info = observed.status.info();

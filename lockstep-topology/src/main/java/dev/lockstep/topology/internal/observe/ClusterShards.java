@@ -37,8 +37,8 @@ import org.slf4j.LoggerFactory;
  * Tracks the shards of a Redis Cluster, based on the slot maps ({@code CLUSTER NODES} replies) of its nodes.
  *
  * <p>Each {@link #poll} merges the latest maps into a {@link SlotDecision} (slot owners and members), groups the nodes into shards, and
- * keeps one probe (a polling connection) per node. Each shard's {@link ShardTracker} then verifies its primary. The merged map names the
- * expected primary, as sentinels do in a Sentinel group.
+ * keeps one probe (a polling connection) per node. The merged map only names each shard's expected primary. The shard's
+ * {@link ShardTracker} accepts ("verifies") a primary once that node itself reports the role.
  */
 final class ClusterShards implements Shards {
 
@@ -61,6 +61,7 @@ final class ClusterShards implements Shards {
 
     private DecisionInput lastInput = new DecisionInput(Map.of(), Set.of());
     private SlotDecision decision = SlotDecision.NONE;
+    /** The nodes grouped into shards, whose names stay the same across failovers. */
     private ShardLayout layout = ShardLayout.NONE;
 
     /** The input of a decision: the maps by the address that answered, and the addresses that take no connection. */
@@ -71,11 +72,13 @@ final class ClusterShards implements Shards {
         this.nodes = new NodeProbes(context);
     }
 
+    /** Runs one cycle without blocking, and returns the time at which the next is due. */
     @Override
     public long poll(long nowNanos) {
         boolean changed = updateSlotDecision(nowNanos);
         updateProbes(nowNanos);
         assignProbesToShards();
+        // The schedule chooses the nodes whose next poll includes CLUSTER NODES.
         context.schedule().requestSlotMaps(nodes.all(), changed, nowNanos);
         long dueNanos = pollNodes(nowNanos);
         boolean primaryChanged = false;
@@ -83,7 +86,8 @@ final class ClusterShards implements Shards {
             ShardTracker tracker = trackerOf(entry);
             boolean discoveryComplete = tracker.hasConnectTimeoutElapsed(nowNanos)
                     || tracker.members().stream().allMatch(NodeProbe::wasAttempted);
-            // The merged map counts as one reporter of the primary. The two false flags apply only to sentinels.
+            // 1: the merged map is the only source that names the primary. The two false flags apply only to
+            // sentinels.
             primaryChanged |= tracker.decidePrimary(namedPrimary(entry), 1, false, false, discoveryComplete, nowNanos);
         }
         // While no slot has an owner, reconnect to the seeds (the addresses in the URI), which may lead to another
@@ -108,6 +112,7 @@ final class ClusterShards implements Shards {
         nodes.onConnectionMismatch(address, addressMoved, nowNanos);
     }
 
+    /** The client guarantees that some shard cannot support, each with its reason. */
     @Override
     public Map<Promise, UnkeptReason> unkeptPromises() {
         Map<Promise, UnkeptReason> unkept = new EnumMap<>(Promise.class);
@@ -149,7 +154,10 @@ final class ClusterShards implements Shards {
         return true;
     }
 
-    /** Maps each alternative address of a node to its canonical one. A node's own report overrides those of others. */
+    /**
+     * Maps each alternative address of a node (host name or IP address) to its canonical address, which the topology uses. Later entries
+     * overwrite earlier ones, so a node's own report takes precedence.
+     */
     private Map<NodeAddress, NodeAddress> collectAliases(List<ClusterReply> replies) {
         Map<NodeAddress, NodeAddress> aliases = new HashMap<>();
         for (ClusterReply reply : replies) {
@@ -210,6 +218,8 @@ final class ClusterShards implements Shards {
         }
         listed.addAll(addressesToDiscover);
         addressesToDiscover.clear();
+        // Opens the missing probes. Probes of unlisted nodes are closed only if a majority of the primaries has
+        // replied.
         nodes.updateMembers(listed, decision.majorityReplied(), nowNanos);
     }
 
@@ -273,6 +283,7 @@ final class ClusterShards implements Shards {
                 long intervalNanos = Math.max(
                         Math.min(heartbeatNanos, FAILOVER_MAP_INTERVAL_NANOS),
                         failing.outageIntervalNanos(probe, nowNanos));
+                // true: a failover is suspected, so the poll includes the slot map.
                 dueNanos = Math.min(dueNanos, probe.poll(nowNanos, intervalNanos, true));
                 polled.add(probe);
             }
@@ -307,6 +318,7 @@ final class ClusterShards implements Shards {
         return address == null ? List.of() : List.of(new NamedPrimary(address, entry.epoch()));
     }
 
+    /** Requests an immediate poll of a node that, according to a caller, may have failed or changed. */
     @Override
     public void suspect(NodeAddress address, String reason, long nowNanos) {
         NodeAddress canonical = nodes.get(address) == null ? context.aliases().canonical(address) : address;
@@ -330,7 +342,8 @@ final class ClusterShards implements Shards {
         return layout.shards().stream()
                 .map(entry -> {
                     Shard shard = trackerOf(entry).toShard(entry.slots());
-                    if (trackerOf(entry).acceptedAddress() == null) { // only the maps know its epoch
+                    // no primary was verified yet, so take the epoch from the slot map
+                    if (trackerOf(entry).acceptedAddress() == null) {
                         shard = new Shard(shard.name(), shard.slots(), entry.epoch(), null, shard.replicas());
                     }
                     ClusterNode owner = decision.nodes().get(entry.ownerId());

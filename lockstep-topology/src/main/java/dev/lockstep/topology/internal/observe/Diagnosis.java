@@ -23,6 +23,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Explains why topology discovery has found no primary. It builds a {@link TopologyException} with advice from the latest state of the
  * probes, each of which polls one sentinel or data node.
+ *
+ * <p>A probe's {@code problem()} is null while its server replies normally, and {@code wasAttempted()} is false until its first reply or
+ * failure. A seed is an address from the user's URI.
  */
 public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<NodeProbe> nodes) {
 
@@ -50,7 +53,8 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
         if (sentinels.stream().allMatch(sentinel -> isPermanent(sentinel.problem()))) {
             return true;
         }
-        // A primary that only does not answer may be replaced soon. One that refuses this process will go on refusing.
+        // An unreachable primary may be replaced soon. A primary that rejects this process, for example its password,
+        // will keep doing so.
         return namedPrimaries().stream().anyMatch(node -> {
             Problem problem = node.problem();
             return isPermanent(problem) && problem != null && problem.kind() != Kind.UNREACHABLE;
@@ -66,7 +70,8 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
     }
 
     private static boolean isDefinitelyReplica(NodeProbe node) {
-        // A host name may resolve to several addresses, so a later connection may still reach the primary.
+        // Behind a host name or a load balancer, a later connection may still reach the primary.
+        // isSingleServerAddress() means that several consecutive connections have reached the same process.
         boolean fixedAddress =
                 Hosts.isIpLiteral(node.address().host()) || node.address().isLoopback();
         return node.state().isReachableReplica() && node.isSingleServerAddress() && fixedAddress;

@@ -13,13 +13,18 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Holds one {@link NodeProbe} (a polling connection) per data node of a deployment, and opens and closes them as members come and go. */
+/**
+ * Holds one {@link NodeProbe} (a polling connection) per data node of a deployment, and opens and closes them as nodes come and go. It also
+ * replaces ("redials") a probe's connection if its address has moved, that is, DNS or a load balancer now routes it to another server.
+ */
 final class NodeProbes {
 
     private static final Logger LOG = LoggerFactory.getLogger(NodeProbes.class);
 
     private final ProbeContext context;
+    /** The nodes to poll ("members"): those listed now or within the last few seconds. */
     private final Membership membership = new Membership();
+
     private final Map<NodeAddress, NodeProbe> probes = new LinkedHashMap<>();
 
     /** The addresses that are confirmed to lead to a different server now, and whose probes have yet to reconnect. */
@@ -62,6 +67,7 @@ final class NodeProbes {
     void onConnectionMismatch(NodeAddress address, boolean moveConfirmed, long nowNanos) {
         NodeProbe probe = probes.get(address);
         if (probe != null) {
+            // Skip any reconnect backoff, and poll at once.
             probe.connector.retryNow();
             probe.suspect(nowNanos);
             if (moveConfirmed && !probe.isDisconnected()) {
@@ -70,7 +76,10 @@ final class NodeProbes {
         }
     }
 
-    /** Reconnects the probes whose address has moved, or may have. Returns when to call again; {@code Long.MAX_VALUE} if nothing is due. */
+    /**
+     * Reconnects the probes whose address has moved, or may have. Returns the time at which to call again; {@code Long.MAX_VALUE} if
+     * nothing is due.
+     */
     long redial(Predicate<NodeProbe> mayHaveMoved, long nowNanos) {
         long dueNanos = Long.MAX_VALUE;
         movedAddresses.retainAll(probes.keySet());

@@ -11,10 +11,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Moves a standalone client back to its seed (the address in the user's URI), after a failover has taken it to an address that a server
- * announced. Otherwise the client would not notice when DNS or a load balancer repoints the seed again.
+ * Moves a standalone client back to its seed (the address in the user's URI) after a failover.
  *
- * <p>A "history" is a replication ID. Confined to the topology watcher's thread.
+ * <p>For example, the seed is {@code redis.example}, and the client finds the promoted replica at {@code 10.0.0.2} before DNS is updated.
+ * Once the seed leads to that server too, the client must use the seed again, or it would not notice the next DNS change.
+ *
+ * <p>A {@code NodeProbe} is the polling connection to one address. A "history" is a replication ID; a promoted replica's history descends
+ * from its former primary's. Confined to the topology watcher's thread.
  */
 final class SeedReconnector {
 
@@ -37,6 +40,7 @@ final class SeedReconnector {
         this.nodes = nodes;
     }
 
+    /** The seeds without the reader endpoints. */
     private List<NodeAddress> writerSeeds() {
         List<NodeAddress> seeds = context.deployment().seeds();
         return context.firstSeedWrites() ? seeds.subList(0, 1) : seeds;
@@ -63,8 +67,8 @@ final class SeedReconnector {
     }
 
     /**
-     * Whether the seed leads to the current primary, or to a descendant of the seed's former primary while the current one has unrelated
-     * data.
+     * Whether the client may switch to the primary behind this seed. It may if that server has the current primary's history. It also may
+     * if that server descends from the seed's former primary, while the current primary has unrelated data.
      */
     private boolean isSuitable(NodeProbe seed, NodeProbe primary) {
         String seedHistory = seed.state().history();
@@ -90,7 +94,10 @@ final class SeedReconnector {
         return false;
     }
 
-    /** Redials the seeds with backoff, since an open connection does not follow a repointed address. Returns when to call again. */
+    /**
+     * While the primary is not at a seed, reconnects to the seeds with backoff, since an open connection does not follow a repointed
+     * address. Returns the time at which to call again; {@code Long.MAX_VALUE} if nothing is scheduled.
+     */
     long poll(NodeProbe primary, long nowNanos) {
         if (writerSeeds().contains(primary.address())) {
             lastHistoryAtSeed = primary.state().history();

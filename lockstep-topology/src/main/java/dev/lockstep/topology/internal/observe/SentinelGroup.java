@@ -24,7 +24,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Discovers and polls all sentinels of one master name, starting from the seeds (the configured addresses), and aggregates their reports.
- * Confined to the topology watcher's thread.
+ * Each sentinel has a probe: a polling connection that keeps its last report. Confined to the topology watcher's thread.
+ *
+ * <p>Sentinels may know one node by a host name or an IP address, so reported addresses are mapped to one canonical address before they are
+ * compared.
  */
 final class SentinelGroup {
 
@@ -33,8 +36,12 @@ final class SentinelGroup {
     private final List<NodeAddress> seeds;
     private final ProbeContext context;
     private final Map<NodeAddress, SentinelProbe> probes = new LinkedHashMap<>();
+    /** The sentinels to poll: those listed now or within the last few seconds. */
     private final Membership membership = new Membership();
-    /** The ids of all sentinels that have named a verified primary, and of the sentinels that they listed. */
+    /**
+     * The IDs of all sentinels that have named a verified primary (a node that itself confirmed the role), and of the sentinels that they
+     * listed. Used to recognize that the whole group has been recreated.
+     */
     private final Set<String> trustedIds = new HashSet<>();
 
     SentinelGroup(ProbeContext context) {
@@ -47,11 +54,12 @@ final class SentinelGroup {
         probes.computeIfAbsent(address, a -> new SentinelProbe(a, context, this::pollNow));
     }
 
-    /** Updates the set of sentinels, and sends the polls that are due. Returns when to call again. */
+    /** Updates the set of sentinels, and sends the polls that are due. Returns the time at which to call again. */
     long poll(long nowNanos, long intervalNanos) {
         discover(nowNanos);
         long dueNanos = Long.MAX_VALUE;
         for (SentinelProbe probe : probes.values()) {
+            // The flag (failover suspected) is set only for data nodes.
             dueNanos = Math.min(dueNanos, probe.poll(nowNanos, intervalNanos, false));
         }
         return dueNanos;
@@ -70,6 +78,7 @@ final class SentinelGroup {
         for (SentinelReport report : currentReports()) {
             report.otherSentinels().forEach((id, address) -> listed.add(addressById.computeIfAbsent(id, i -> address)));
         }
+        // While no sentinel is reachable, the list is unreliable, so none is dropped.
         Set<NodeAddress> members = membership.update(listed, !reachableProbes().isEmpty(), nowNanos);
         for (NodeAddress address : listed) {
             if (!probes.containsKey(address)) {
@@ -181,7 +190,10 @@ final class SentinelGroup {
                 });
     }
 
-    /** When at least half of the sentinels last named this primary, which rules out a failover by the rest; null if too few do now. */
+    /**
+     * The time of the oldest current report that names this primary; null if fewer than half of the sentinels name it. Half is enough,
+     * because the others then lack the majority for a failover.
+     */
     @Nullable
     Long confirmedAtNanos(NodeAddress primary) {
         Map<String, Long> polledAtNanosById = new LinkedHashMap<>();

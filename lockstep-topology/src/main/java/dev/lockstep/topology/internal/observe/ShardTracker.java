@@ -37,10 +37,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks one shard: polls its members, applies {@link PrimaryDecision} to choose its primary, and logs changes and outages.
+ * Tracks which node is the primary of one shard. It polls the shard's members (data nodes), lets {@link PrimaryDecision} choose the primary
+ * from their replies, and logs changes and outages. The caller supplies a probe (a polling connection) per member, and the primaries named
+ * by the reporters: sentinels, or the cluster's slot map.
  *
- * <p>The caller supplies a probe (a polling connection) per member, and the primaries named by the reporters: sentinels, or the cluster's
- * slot map. A "history" is a replication ID, and a "seed" an address from the user's URI. Confined to the watcher's thread; never blocks.
+ * <p>A "seed" is an address from a standalone URI. It may be a DNS name or a load balancer, so two connections to it may reach different
+ * server processes, such as an old primary and its successor. Processes are told apart by their run ID, and their data by its "history"
+ * (replication ID). A promoted replica's history descends from its former primary's.
+ *
+ * <p>Confined to the topology watcher's thread; never blocks.
  */
 final class ShardTracker {
 
@@ -66,9 +71,13 @@ final class ShardTracker {
     private final Supplier<Diagnosis> diagnosis;
     private final Map<NodeAddress, NodeProbe> members = new LinkedHashMap<>();
     private final long startedAtNanos;
+    /** Detects replica addresses at which an unrelated server answers, as can happen with a cloud provider's internal addresses. */
     private final ForeignServerDetector foreignServers = new ForeignServerDetector();
+    /** Limits logging to one line when an outage has lasted a while, and one when it ends. */
     private final OutageLogPolicy outageLog = new OutageLogPolicy();
+    /** The last chosen primary. After a demotion, {@code primary()} still returns its address, but {@code writableAddress()} is null. */
     private AcceptedPrimary accepted = AcceptedPrimary.NONE;
+
     private @Nullable String primaryRunId;
 
     private boolean hadReplicas;
@@ -97,7 +106,7 @@ final class ShardTracker {
         return members.values();
     }
 
-    /** Runs the members' probes. Returns when to call again, in nanoseconds of the clock. */
+    /** Sends the members' polls that are due. Returns the time at which to call again. */
     long pollMembers(long nowNanos) {
         boolean failoverSuspected = isFailoverSuspected();
         long dueNanos = failoverSuspected ? nowNanos + MAX_OUTAGE_CYCLE_NANOS : Long.MAX_VALUE;
@@ -174,7 +183,16 @@ final class ShardTracker {
         return probe == null || probe.isSuspected() || !probe.state().isReachablePrimary();
     }
 
-    /** Decides on the primary; see {@link ShardObservations}. Returns whether the nodes to poll, or their interval, have changed. */
+    /**
+     * Chooses the primary from the members' latest replies.
+     *
+     * @param namedPrimaries the primary that each reachable reporter names
+     * @param reporterCount the number of reporters, reachable or not
+     * @param newSentinelGroup whether all sentinels are new, as when the deployment was recreated
+     * @param primaryUnflagged whether there are sentinels, and no reachable sentinel flags the primary as down or failing over
+     * @param discoveryComplete whether enough servers have replied or failed to choose the first primary
+     * @return whether the primary or its demoted state has changed
+     */
     boolean decidePrimary(
             List<NamedPrimary> namedPrimaries,
             int reporterCount,
@@ -236,6 +254,7 @@ final class ShardTracker {
                 && !hasReplicas(probe);
     }
 
+    /** Whether the primary's address is a seed that may now lead to another process than the accepted primary. */
     private boolean processMayHaveChanged() {
         NodeProbe probe = members.get(accepted.primary());
         return probe != null
@@ -365,6 +384,7 @@ final class ShardTracker {
         return accepted.primary();
     }
 
+    /** Whether a primary has been accepted and not demoted since. It need not be reachable. */
     boolean isVerified() {
         return accepted.writableAddress() != null;
     }
@@ -372,11 +392,11 @@ final class ShardTracker {
     Shard toShard(List<SlotRange> slots) {
         NodeAddress primary = accepted.writableAddress();
         NodeProbe probe = primary == null ? null : members.get(primary);
-        // One process may be listed under two addresses, a name and an IP: it is one copy of the data
+        // One process may be listed under a host name and an IP address. It must count as only one copy of the data.
         Set<String> seenRunIds = new HashSet<>();
         Node primaryNode = probe == null ? null : probe.node();
-        // Recorded even if the primary is unreachable. Otherwise, once demoted, it could appear as a replica under its
-        // other address and confirm its own last writes.
+        // The primary's run ID is recorded even if it is unreachable. Otherwise, once demoted, it could appear as a
+        // replica under its other address, and its own last writes would seem to be replicated.
         if (primaryNode != null && primaryNode.runId() != null) {
             seenRunIds.add(primaryNode.runId());
         }
@@ -397,6 +417,7 @@ final class ShardTracker {
                 replicas);
     }
 
+    /** If the node was never reached and the address that it announces may be the cause, adds that hint to its error text. */
     private @Nullable Node withAddressHint(
             NodeProbe probe, @Nullable Node node, @Nullable ReplicationInfo primaryInfo) {
         return node == null || !probe.wasNeverReached()

@@ -33,11 +33,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Tracks the only shard of a Sentinel group or a standalone deployment.
  *
- * <p>Each {@link #poll} polls the sentinels, if any, keeps one probe (a polling connection) per data node, and lets the {@link ShardTracker}
- * choose the primary. Without sentinels it also follows the seeds (the addresses in the user's URI), which DNS or a load balancer may
- * repoint to another server.
+ * <p>Each {@link #poll} polls the sentinels, if any, keeps one probe (a polling connection) per data node, and lets the
+ * {@link ShardTracker} choose ("accept") the primary. Without sentinels it also follows the seeds (the addresses in the user's URI), which
+ * DNS or a load balancer may repoint to another server.
  *
- * <p>A <em>hidden</em> replica is one that the primary lists, but that this process has never reached.
+ * <p>A node with several addresses is tracked under one <em>canonical</em> address; the others are <em>aliases</em>. A <em>hidden</em>
+ * replica is listed by the primary, but this process has never reached it, as is common with managed services.
  */
 final class SingleShard implements Shards {
 
@@ -49,10 +50,14 @@ final class SingleShard implements Shards {
             Duration.ofMillis(200).toNanos();
 
     private final ProbeContext context;
+    /** Null in standalone mode. */
     private final @Nullable SentinelGroup sentinels;
+
     private final NodeProbes nodes;
     private final ShardTracker tracker;
+    /** Opens test connections to notice that the seed leads to a newer primary while the old primary still replies. */
     private final AddressMoveDetector moveDetector;
+    /** After a failover to a discovered address, reconnects to the seeds until a seed leads to the new primary. */
     private final SeedReconnector seedReconnector;
     /** The run id of the process that answered last at each address. */
     private final Map<NodeAddress, String> runIdByAddress = new HashMap<>();
@@ -64,6 +69,7 @@ final class SingleShard implements Shards {
     private final Map<NodeAddress, Long> hiddenReplicaListedAtNanos = new HashMap<>();
 
     private @Nullable IsolationDetector isolation;
+    /** The primary, if neither sentinels nor replicas have confirmed it lately, so that it may have been replaced; else null. */
     private @Nullable NodeAddress isolatedPrimary;
 
     SingleShard(ProbeContext context) {
@@ -78,6 +84,7 @@ final class SingleShard implements Shards {
         this.seedReconnector = new SeedReconnector(context, nodes);
     }
 
+    /** Runs one cycle without blocking, and returns the time at which the next is due. */
     @Override
     public long poll(long nowNanos) {
         long dueNanos = sentinels == null ? Long.MAX_VALUE : sentinels.poll(nowNanos, sentinelIntervalNanos(nowNanos));
@@ -104,6 +111,7 @@ final class SingleShard implements Shards {
                 primaryUnflagged,
                 isDiscoveryComplete(nowNanos),
                 nowNanos);
+        // Remember the sentinels of a healthy primary, so that isNewGroup() can recognize a recreated deployment.
         if (sentinels != null && tracker.acceptedAddress() != null && !tracker.isFailoverSuspected()) {
             sentinels.trustSentinelsNaming(tracker.acceptedAddress());
         }
@@ -144,8 +152,9 @@ final class SingleShard implements Shards {
     }
 
     /**
-     * The longest time since a promotable replica was known to be a replica, from its own reply or its acknowledgement to the primary; null
-     * if that is unknown for any.
+     * How long ago all promotable replicas ({@code candidates}) were last known not to be promoted. That is zero for a node that replies as
+     * a replica, and otherwise the age of its last acknowledgement to the primary. Returns the maximum, or null if a candidate is a primary
+     * or its state is unknown.
      */
     private @Nullable Duration replicaLag(Set<NodeAddress> candidates, NodeProbe primary, ReplicationInfo info) {
         long maxLagSeconds = 0;
@@ -176,7 +185,7 @@ final class SingleShard implements Shards {
 
     /** The reachable primary, if this watcher serves a client of a standalone deployment; else null. */
     private @Nullable NodeProbe standaloneClientPrimary() {
-        // Only a client's schedule counts connections.
+        // countsConnections() identifies the watcher of an application's client, as opposed to a tool's watcher.
         return sentinels == null && context.schedule().countsConnections() && tracker.hasReachablePrimary()
                 ? nodes.get(tracker.acceptedAddress())
                 : null;
@@ -192,6 +201,7 @@ final class SingleShard implements Shards {
         }
     }
 
+    /** Switches to a preferable primary, such as a promoted replica, that a new connection has found at the primary's address. */
     private void onBetterPrimary(AddressMoveDetector.ObservedServer better) {
         NodeAddress address = tracker.acceptedAddress();
         ReplicationInfo info = better.status().info();
@@ -228,7 +238,7 @@ final class SingleShard implements Shards {
         return isSeed(probe) && probe.isReachable() && !tracker.hasReachablePrimary() && !undecided;
     }
 
-    /** Whether a seed belongs to a Redis Cluster, and none has served as a single server. */
+    /** Whether a seed has turned out to be a Redis Cluster node before any primary was accepted. */
     boolean isSeedClusterNode() {
         return tracker.acceptedAddress() == null
                 && nodes.all().stream().anyMatch(probe -> isSeed(probe) && probe.isClusterNode());
@@ -244,6 +254,7 @@ final class SingleShard implements Shards {
         nodes.close();
     }
 
+    /** Handles a caller's new connection that reached another server than the topology has at that address. */
     @Override
     public void onConnectionMismatch(
             NodeAddress address, @Nullable ReplicationInfo info, boolean addressMoved, long nowNanos) {
@@ -257,6 +268,7 @@ final class SingleShard implements Shards {
         nodes.onConnectionMismatch(address, isSuccessor || addressMoved, nowNanos);
     }
 
+    /** The client guarantees that this shard cannot support, each with its reason. */
     @Override
     public Map<Promise, UnkeptReason> unkeptPromises() {
         return tracker.unkeptPromises();
@@ -305,6 +317,7 @@ final class SingleShard implements Shards {
     /** Updates which nodes are polled (those that the sentinels, the URI or the primary list), and which of them are promotable. */
     private void updateProbes(long nowNanos) {
         Set<NodeAddress> listed = new HashSet<>();
+        // Whether the list is reliable enough to stop polling the nodes that it lacks.
         boolean authoritative;
         NodeProbe primary = nodes.get(tracker.acceptedAddress());
         if (sentinels != null) {
@@ -371,6 +384,7 @@ final class SingleShard implements Shards {
         if (accepted != null) {
             return accepted; // from now on, only replication IDs can identify a successor
         }
+        // The URI distinguishes a writer endpoint from reader endpoints.
         if (context.firstSeedWrites()) {
             return context.aliases().canonical(seeds.get(0));
         }
@@ -411,7 +425,10 @@ final class SingleShard implements Shards {
         return enoughSentinels && (connectTimeoutElapsed || (sentinels.allAttempted() && nodes.allAttempted()));
     }
 
-    /** A slow seed may be the real primary, unless another seed is a primary with replicas. */
+    /**
+     * Whether the first decision should wait for a seed that may still reply, since it may be the real primary. There is no need if another
+     * seed is a primary with replicas.
+     */
     private boolean awaitsSlowSeed() {
         if (context.firstSeedWrites()) {
             return false;
@@ -432,6 +449,7 @@ final class SingleShard implements Shards {
         return slow;
     }
 
+    /** Requests an immediate poll of a node that, according to a caller, may have failed or changed. */
     @Override
     public void suspect(NodeAddress address, String reason, long nowNanos) {
         tracker.suspect(address, reason, nowNanos);

@@ -27,7 +27,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The state and logic of a {@link TopologyWatcher}, without its thread. Each cycle polls the servers, decides on the primaries, and
- * publishes a {@link Topology}. Topology version 0 means that no primary has been verified yet.
+ * publishes a {@link Topology}. Topology version 0 means that no primary has been verified (has itself confirmed its role) yet.
+ *
+ * <p>Callers speed up detection with two kinds of report. A <em>suspect</em> is a node that may have failed or changed. A <em>mismatch</em>
+ * is a new connection that reached another server than the topology has at that address, as after a DNS change.
  *
  * <p>Only the watcher's thread may call {@link #runCycle} and {@link #diagnosis}. The other methods are thread-safe.
  */
@@ -42,11 +45,12 @@ public final class TopologyTracker {
         /** No primary has ever been verified. */
         default void onUnverified(Diagnosis diagnosis) {}
 
-        /** The versions differ if more than offsets has changed. */
+        /** Called in every cycle once a primary has been verified. The two versions are equal if only offsets have changed. */
         void onVerified(Topology before, Topology after);
     }
 
     private final Listener listener;
+    /** Concludes from an unbroken series of mismatches that an address has moved to another server. */
     private final ConnectionMismatchTracker mismatches = new ConnectionMismatchTracker();
     /** The nodes that callers suspect of having changed or failed, and that are to be polled at once. */
     private final Map<NodeAddress, String> reasonBySuspect = new ConcurrentHashMap<>();
@@ -58,15 +62,21 @@ public final class TopologyTracker {
     private int processedPrimaryMismatches;
 
     private volatile ProbeContext context;
+    /** Polls the servers and chooses the primaries. There is one implementation for a cluster, and one for a single shard. */
     private Shards shards;
+
     private long suspectsPolledAtNanos;
     private boolean suspectsEverPolled;
+    /** The published topology without its offsets, kept to detect changes that need a new version. */
     private TopologyStructure structure;
 
     private volatile Topology current;
+    /** The nodes seen so far, while no primary is verified. */
     private volatile Topology unverified;
+
     private volatile List<SentinelView> sentinels = List.of();
     private volatile @Nullable FailoverTiming failoverTiming;
+    /** A primary that the sentinels may have replaced behind a network partition; normally null. */
     private volatile @Nullable NodeAddress isolatedPrimary;
 
     public TopologyTracker(ProbeContext context, Listener listener) {
@@ -182,13 +192,18 @@ public final class TopologyTracker {
         return null;
     }
 
-    /** Runs one cycle, and returns the nanoseconds until the next. */
+    /**
+     * Runs one cycle, unless the poll schedule defers it, and returns the nanoseconds until the next.
+     *
+     * @param hasEvents whether a reply or a caller's report has arrived since the last cycle
+     */
     public long runCycle(boolean hasEvents) {
         long nowNanos = nowNanos();
         return Math.max(0, context.schedule().runCycle(this::runFullCycle, hasEvents, nowNanos) - nowNanos);
     }
 
     private long runFullCycle(long nowNanos) {
+        // A standalone URI has led to a cluster node. A strict watcher treats that as an error instead.
         if (shards instanceof SingleShard single && single.isSeedClusterNode() && !context.isStrict()) {
             switchToCluster(single);
         }
@@ -209,8 +224,8 @@ public final class TopologyTracker {
     }
 
     /**
-     * Requests a poll of each suspected node, subject to the rate limit. Returns when to call again; {@code Long.MAX_VALUE} if there are no
-     * suspects.
+     * Requests a poll of each suspected node, subject to the rate limit. Returns the time at which to call again; {@code Long.MAX_VALUE} if
+     * there are no suspects.
      */
     private long pollSuspects(long nowNanos) {
         if (reasonBySuspect.isEmpty()) {
@@ -237,6 +252,8 @@ public final class TopologyTracker {
         Topology before = current;
         List<Shard> latestShards = shards.shards();
         TopologyStructure newStructure = TopologyStructure.of(latestShards);
+        // Unkept promises are the client guarantees that this deployment cannot support. They are "denied" if the
+        // reason is a missing ACL permission.
         Map<Promise, String> unkept = new EnumMap<>(Promise.class);
         Set<Promise> denied = EnumSet.noneOf(Promise.class);
         shards.unkeptPromises().forEach((promise, reason) -> {

@@ -127,7 +127,7 @@ public final class WatcherLoop implements AutoCloseable {
         }
     }
 
-    /** Returns when the next cycle is due. */
+    /** Runs the cycles that are due, and returns the time of the next. */
     private long runDueCycles() {
         long nextDueNanos = System.nanoTime() + IDLE_WAIT_NANOS;
         for (Registration registration : registrations) {

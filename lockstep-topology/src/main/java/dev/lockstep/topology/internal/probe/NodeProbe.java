@@ -38,11 +38,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Polls one data node for the topology watcher, and holds its latest known state.
+ * Polls one data node for the topology watcher, and holds its latest known state. The superclass connects and times the polls.
  *
  * <p>Each poll sends {@code INFO replication}, or {@code PING} to a proxy that reports no role. When due, the same pipeline adds
- * {@code INFO server} to identify the process behind a new connection, {@code INFO clients} to scale the polling rate, and {@code CLUSTER
- * NODES} for the slot map. A "history" is a replication ID. In strict mode the node must support INFO.
+ * {@code INFO server} to identify the process behind a new connection, {@code INFO clients} to scale the polling rate, {@code CLUSTER
+ * NODES} for the slot map, and key and change counts for a monitor. A "history" is a replication ID. Strict mode requires INFO.
  */
 public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String>, NodeProbe.PollResult> {
 
@@ -73,9 +73,9 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
     private boolean clusterNode;
     /** How many connections in a row have found the same process. */
     private int sameProcessConnections;
-    /** The node's last reply: {@code told()} is the reported role, or null if it reports none. Null until the node has replied. */
+    /** The last replication status; null before a reply. If the node reports no role, {@code told()} is null, {@code role()} PRIMARY. */
     private @Nullable Standing status;
-    /** Null until this process has answered as a primary. */
+    /** Whether {@code CLIENT KILL} and {@code CLIENT TRACKING} work; null until this server has replied as a primary. */
     private @Nullable PrimaryCapabilities capabilities;
 
     private int connectionCount = PollBudget.UNKNOWN_CONNECTION_COUNT;
@@ -111,8 +111,8 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
     CompletableFuture<PollResult> sendPoll(
             StatefulRedisConnection<String, String> connection, long nowNanos, boolean failoverSuspected) {
         RedisAsyncCommands<String, String> commands = connection.async();
-        // A proxy that rejects the handshake gets only PING. An empty INFO server reply marks the connection as
-        // identified.
+        // A proxy that rejects HELLO and CLIENT (is not "greeted") gets only PING. An empty INFO server reply marks
+        // the connection as identified.
         if (!context.dialer().deployment().isGreeted()) {
             return AdminConnection.dispatchForText(commands, "PING")
                     .thenApply(pong -> new PollResult(
@@ -375,7 +375,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
         }
         ClusterNodes reported = reply.withReachableAddresses(
                 hosts, address, context.deployment().addressTranslation());
-        // Most replies equal the last one, and an equal map needs no new decision.
+        // Most replies equal the last one. Interning shares equal entries between the maps of all nodes.
         if (!reported.equals(slotMap)) {
             slotMap = new ClusterNodes(
                     reported.nodes().stream().map(context.interner()::intern).toList());
@@ -391,6 +391,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
         }
         ReplicationInfo info = reported.info();
         if (info != null) {
+            // Record which replication ID this one descends from.
             context.histories().learn(info);
             context.histories().learnRenaming(info(), info);
         }
@@ -424,7 +425,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
         return slotMapPolledAtNanos;
     }
 
-    /** Has the next poll include the slot map. */
+    /** Makes the next poll include the slot map. */
     void requestSlotMap() {
         slotMapRequested = true;
     }
@@ -449,7 +450,6 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
                 && problem.kind() == TopologyException.Kind.UNREACHABLE;
     }
 
-    /** The id of its process; null until it has answered once. */
     public @Nullable String runId() {
         return runId;
     }
@@ -472,7 +472,6 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
         return connectionCount;
     }
 
-    /** Whether it has said that it is a node of a Redis Cluster. */
     public boolean isClusterNode() {
         return clusterNode;
     }
@@ -555,7 +554,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
                 problem == null ? ProblemCause.NONE : problem.cause());
     }
 
-    /** See {@link Node#promotable}. */
+    /** Sets whether a failover could promote this node. */
     public void setPromotable(boolean value) {
         promotable = value;
     }

@@ -11,8 +11,13 @@ import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Determines how often a {@code TopologyWatcher} polls the servers, and what it fetches. The watcher works in cycles (poll, decide,
- * publish), with one probe per server. Confined to the watcher's thread, unless noted.
+ * Determines how often a {@code TopologyWatcher} polls the servers, and what it fetches. Tools, application clients and monitors each have
+ * their own trade-off between noticing a failover early and loading the servers.
+ *
+ * <p>The watcher has one probe (a polling connection) per server. A <em>full cycle</em> sends the polls that are due, chooses the primaries
+ * from the replies so far, and publishes the topology. A <em>slot map</em> is a node's reply to {@code CLUSTER NODES}.
+ *
+ * <p>No method blocks. Times are readings of the watcher's nanosecond clock. Confined to the watcher's thread, unless noted.
  */
 public interface PollSchedule {
 
@@ -49,17 +54,20 @@ public interface PollSchedule {
     };
 
     /**
-     * Runs or defers one cycle, and returns when the next is due.
+     * Runs or defers one full cycle.
      *
-     * @param fullCycle polls, decides and publishes. It takes the current time, and returns when it is due again
+     * @param fullCycle runs the cycle. It takes the current time, and returns the time at which it should run again
      * @param hasEvents whether a reply or a request has arrived since the last cycle
+     * @return the time at which to call this method again
      */
     long runCycle(LongUnaryOperator fullCycle, boolean hasEvents, long nowNanos);
 
     /**
-     * Registers an idle probe's next poll. Returns when the probe needs a full cycle.
+     * Called by a probe whose next poll is due at {@code dueNanos}. A schedule either leaves that poll to a full cycle, or keeps
+     * {@code poll} and runs it itself, which is cheaper.
      *
-     * @param poll sends that poll outside a full cycle, given the current time
+     * @param poll takes the current time, sends the poll if it is due, and returns the time at which the probe next needs a full cycle
+     * @return {@code dueNanos} to request a full cycle at that time, or {@code Long.MAX_VALUE} if the schedule will run {@code poll}
      */
     long schedulePoll(long dueNanos, LongUnaryOperator poll);
 
@@ -93,17 +101,20 @@ public interface PollSchedule {
         return PollBudget.backoffNanos(attempts, Duration.ofMillis(250).toNanos());
     }
 
-    /** As {@link #dialDelayNanos}, for an address that is connected, but may have moved to another server. */
+    /**
+     * The delay before a working connection is replaced with a new one, to find out whether DNS or a load balancer now routes its address
+     * to another server.
+     */
     default long redialDelayNanos(int attempts) {
         return PollBudget.backoffNanos(attempts, PollBudget.MAX_DIAL_DELAY_NANOS);
     }
 
-    /** The delay between a caller's offset queries to a replica that does not advance. Thread-safe. */
+    /** The delay between polls of a replica's offset, while writes wait for that replica and it does not advance. Thread-safe. */
     default long replicaQueryDelayNanos() {
         return 0;
     }
 
-    /** Whether probes periodically read {@code connected_clients}. */
+    /** Whether probes periodically read {@code connected_clients}, so that each client can poll less if there are many. */
     default boolean countsConnections() {
         return false;
     }
@@ -119,11 +130,11 @@ public interface PollSchedule {
     /**
      * Marks the nodes of a Redis Cluster whose next poll includes the slot map.
      *
-     * @param changed whether the decision about slots and members has changed since the last call
+     * @param changed whether the cluster's known nodes or slot owners have changed since the last call
      */
     void requestSlotMaps(Collection<NodeProbe> probes, boolean changed, long nowNanos);
 
-    /** Receives each poll result of a data node. If null, no poll fetches {@link NodeReport#changes}. */
+    /** The listener for each poll result of a data node. If null, no poll fetches {@code rdb_changes_since_last_save}. */
     default @Nullable Consumer<NodeReport> reportListener() {
         return null;
     }

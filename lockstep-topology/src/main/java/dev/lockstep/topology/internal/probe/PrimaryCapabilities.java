@@ -56,8 +56,9 @@ record PrimaryCapabilities(
             return noFencingReason.thenApply(fencingReason -> new PrimaryCapabilities(
                     fencingReason, UnkeptReason.limitation("the endpoint does not speak RESP3")));
         }
-        // An endpoint with a replication ID and the CLIENT commands is a real Redis, which has tracking if it has
-        // RESP3. It is not tested, since that could add an ACL LOG entry for a user who needs no near cache.
+        // An endpoint with a replication ID and the CLIENT commands (even if an ACL denies them) is a real Redis,
+        // which supports tracking if it supports RESP3. Tracking is then not tested, since that could add an ACL LOG
+        // entry for a user who needs no client-side cache.
         return noFencingReason.thenCompose(fencingReason -> hasHistory
                         && (fencingReason == null || fencingReason.denied())
                 ? CompletableFuture.completedFuture(new PrimaryCapabilities(fencingReason, null))

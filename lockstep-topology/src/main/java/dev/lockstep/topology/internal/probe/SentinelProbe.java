@@ -26,9 +26,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Polls one sentinel, and subscribes to its events on the same connection.
+ * Polls one sentinel for its view of the primary, the replicas and the other sentinels, and subscribes to its events on the same
+ * connection. The superclass connects, schedules the polls, and tracks whether the sentinel is reachable.
  *
- * <p>An event only makes the next poll due at once: a poll reports the epoch, and an event does not.
+ * <p>An event only triggers an immediate poll. Its content is ignored, because it lacks the configuration epoch.
  */
 public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnection<String, String>, SentinelReport> {
 
@@ -134,6 +135,10 @@ public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnecti
         return reportPolledAtNanos;
     }
 
+    /**
+     * A snapshot for the public API. Without a report, the epoch is -1 and the counts are 0. The last argument says whether the sentinel
+     * has been polled yet.
+     */
     public SentinelView view() {
         Problem problem = problem();
         return new SentinelView(

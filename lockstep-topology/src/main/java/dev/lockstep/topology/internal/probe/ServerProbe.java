@@ -35,7 +35,9 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
 
     final NodeAddress address;
     final ProbeContext context;
+    /** Holds the connection, reconnects with backoff, and reports both to this probe. */
     public final ProbeConnection<C> connector;
+
     private final ConnectionStyle style;
 
     /** The answer to the poll that is under way; null between polls. */
@@ -50,6 +52,7 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
     private boolean attempted;
     private boolean everReplied;
     private boolean failoverSuspected;
+    /** Why the server is unusable; null while it is reachable. */
     private @Nullable Problem problem = Problem.NOT_POLLED;
 
     ServerProbe(NodeAddress address, ProbeContext context, ConnectionStyle style, Supplier<CompletionStage<C>> opener) {
@@ -67,6 +70,9 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
         return opener.get();
     }
 
+    /**
+     * The time of the next connection attempt. A "redial" replaces a working connection, in case its address now leads to another server.
+     */
     @Override
     public long nextAttemptNanos(long lastAttemptNanos, int attempts) {
         PollSchedule schedule = context.schedule();
@@ -77,6 +83,7 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
                         : schedule.redialDelayNanos(attempts));
     }
 
+    /** The reconnect delay. It is the maximum if the server rejects this client, for example for a wrong password. */
     long dialDelayNanos(int attempts, boolean failoverSuspected) {
         boolean refused =
                 problem != null && problem.permanent() && problem.kind() != TopologyException.Kind.UNREACHABLE;
@@ -97,9 +104,10 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
     }
 
     /**
-     * Sends a poll that is due, or checks whether the present one is late. Returns when to call again.
+     * Connects or sends a poll if that is due, or checks whether the pending poll is late.
      *
-     * @param failoverSuspected whether the shard of a data node may be failing over, so that its slot map is wanted too
+     * @param failoverSuspected whether the data node's shard may be failing over; a cluster node's poll then includes CLUSTER NODES
+     * @return the time at which to call again; {@code Long.MAX_VALUE} if no call needs to be scheduled
      */
     public long poll(long nowNanos, long intervalNanos, boolean failoverSuspected) {
         this.failoverSuspected = failoverSuspected;
@@ -122,13 +130,14 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
                     (reply, failure) -> runIfStillPending(thisPoll, () -> onPollCompleted(reply, failure)));
             return nowNanos + context.socketTimeoutNanos() / 2;
         }
+        // No poll is due yet. The schedule either returns the due time, or runs the callback itself at that time.
         return context.schedule()
                 .schedulePoll(nextPollNanos, laterNanos -> poll(laterNanos, intervalNanos, failoverSuspected));
     }
 
     /**
-     * Starts the timers of a slow poll, and returns when to call again. They wake the event loop repeatedly, so they start only once the
-     * poll has used half of its timeout.
+     * Starts the timers of a slow poll, and returns the time at which to call again. The timers wake the event loop repeatedly, so they
+     * start only once the poll has used half of its timeout.
      */
     private long checkTimeout(CompletableFuture<A> thisPoll, C connection, long nowNanos) {
         long slowAtNanos = polledAtNanos + context.socketTimeoutNanos() / 2;
@@ -144,7 +153,7 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
         if (nowNanos < stallDeadlineNanos) {
             return stallDeadlineNanos;
         }
-        dropConnection(); // the event loop seems blocked, and the next connection may get another
+        dropConnection(); // the event loop seems blocked; a new connection may get a different loop
         return nowNanos;
     }
 
@@ -157,6 +166,8 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
                         + context.deployment().socketTimeout().toMillis() + " ms",
                 false,
                 ProblemCause.SLOW_REPLY);
+        // After the second half of the socket timeout, mark the server as unreachable. If it still does not reply,
+        // drop the connection.
         StallAwareTimeout.start(thisPoll, context.socketTimeoutNanos() / 2, scheduler, () -> {
             runIfStillPending(thisPoll, () -> markFailed(timedOut));
             StallAwareTimeout.start(

@@ -49,12 +49,18 @@ final class ClusterSwitchover {
             "The other primaries vote for replicas of one primary only once in twice the cluster-node-timeout."
                     + " If that was the reason, try again later. ";
 
+    /** Provides the connections, the current topology, and {@code await}, which polls a condition and returns false on timeout. */
     private final SwitchoverContext context;
 
     ClusterSwitchover(SwitchoverContext context) {
         this.context = context;
     }
 
+    /**
+     * Runs the switchover. The boolean of a thrown {@code SwitchoverException} says whether the cluster was left changed.
+     *
+     * @param requestedTarget the replica to promote; null for the most up-to-date replica, if the cluster has only one shard
+     */
     Switchover run(@Nullable NodeAddress requestedTarget) {
         try {
             context.reportProgress("Looking at the cluster ...");
@@ -156,6 +162,7 @@ final class ClusterSwitchover {
             String shard, NodeAddress oldPrimary, NodeAddress target, Set<NodeAddress> members, boolean isReversal) {
         ReplicationInfo primaryInfo = context.fetchReplicationInfo(oldPrimary);
         ReplicationInfo targetInfo = context.fetchReplicationInfo(target);
+        // Why the replica must not be promoted, such as too much lag; null if it may be.
         String objection = ReplicaCheck.objection(oldPrimary, primaryInfo, target, targetInfo);
         if (primaryInfo.role() != Role.PRIMARY || objection != null) {
             throw SwitchoverErrors.refused(
@@ -163,6 +170,7 @@ final class ClusterSwitchover {
                             ? "replica " + target + " " + objection
                             : oldPrimary + " says that it is a replica");
         }
+        // Throws if a node's masteruser and masterauth would be rejected by the target.
         String uncheckedReason =
                 new ReplicationLoginCheck(context.connections()).check(oldPrimary, List.of(target), members);
         if (uncheckedReason != null) {
@@ -170,6 +178,7 @@ final class ClusterSwitchover {
                     + uncheckedReason);
         }
         if (!isReversal) {
+            // Checks that the target's users and settings would let applications log in and write.
             new SuccessorCheck(context).check(oldPrimary, List.of(target), members.size() - 1);
         }
         checkSlots(oldPrimary, target);
@@ -208,13 +217,15 @@ final class ClusterSwitchover {
         if (!converged) {
             Set<NodeAddress> unableToFollow = followers.awaitNodesUnableToFollow();
             if (!isReversal && !unableToFollow.isEmpty()) {
+                // Switches back if that loses no writes. Either way, the returned exception reports the outcome.
                 throw new SwitchoverReversal(context, oldPrimary, target, unableToFollow)
                         .tryReverse(() -> handOver(shard, target, oldPrimary, members, true));
             }
             remarks.add("After " + CONVERGENCE_TIMEOUT.toSeconds() + " s some servers have not noticed yet: "
                     + String.join("; ", pending));
         }
-        // parentCut() is the last offset that the new primary shares with the old one.
+        // history() is the replication ID, and parentCut() the last offset that the new primary shares with the old
+        // one.
         Position forkPosition = new Position(primaryInfo.position().history(), promoted.parentCut());
         return new Switchover(
                 shard,

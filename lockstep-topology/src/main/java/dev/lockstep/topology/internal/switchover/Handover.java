@@ -20,7 +20,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The critical section of a Sentinel switchover (a planned change of primary), during which no node accepts writes. */
+/**
+ * The critical section of a Sentinel switchover (a planned change of primary), during which no node accepts writes. It pauses writes until
+ * a replica has all of them and has been promoted, so that no acknowledged write is lost.
+ *
+ * <p>A position is a replication ID ("history") and an offset. The candidates are the replicas that the sentinel might promote.
+ */
 final class Handover {
     /* SENTINEL FAILOVER alone loses the writes that the old primary acknowledges until it is demoted, 10 to 11 s later. So:
      * 1. Pause writes at the old primary, then read its offset: no acknowledged write has a higher one.
@@ -60,7 +65,9 @@ final class Handover {
     private final SwitchoverContext context;
     private final SentinelGroupSnapshot group;
     private final SwitchoverDecision decision;
+    /** A stack of actions that revert temporary server changes. The caller runs those that remain, after success or failure. */
     private final UndoLog undo;
+
     private final AdminConnection oldPrimary;
     private final AdminConnection sentinel;
     private final List<String> remarks = new ArrayList<>();
@@ -78,7 +85,7 @@ final class Handover {
     /** Returns when the new primary accepts writes and the old one rejects them. */
     Switchover run() {
         List<NodeAddress> candidates = decision.candidates();
-        candidates.forEach(context::fetchReplicationInfo); // connects, and finds slow replicas, before writes wait
+        candidates.forEach(context::fetchReplicationInfo); // opens the connections before writes are paused
         context.checkNotCancelled();
         suspendPings();
         long pausedAtNanos = context.nowNanos();
@@ -232,6 +239,7 @@ final class Handover {
     /** Drops the CLIENT UNPAUSE undo step, because any write that the old primary accepted now would be lost. */
     private SwitchoverException abortKeepingWritesPaused(String reason) {
         undo.discardLast();
+        // true: the deployment is left changed.
         return new SwitchoverException(
                 true,
                 "The switchover was left unfinished: " + reason + ". Writes stay held back at " + oldPrimary
@@ -304,6 +312,8 @@ final class Handover {
     /** Keeps the old primary a replica across a restart. Otherwise it would start as a primary that no sentinel names. */
     private void rewriteConfig() {
         try {
+            // Skip the rewrite if it could declare users or modules twice, which would keep the server from
+            // restarting.
             RewriteRisk.assess(oldPrimary)
                     .ifPresentOrElse(
                             risk -> context.warn("The file of " + group.primary()

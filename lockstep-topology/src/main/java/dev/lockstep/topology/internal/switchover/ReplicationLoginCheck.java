@@ -23,8 +23,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks whether every node could replicate from the next primary. It reads each node's {@code masteruser} and {@code masterauth}, and logs
- * in with them at each possible successor on a new connection.
+ * Checks whether every node could replicate from the next primary. Passwords and users are not replicated, so a wrong login would otherwise
+ * show only after the promotion.
+ *
+ * <p>This class reads each node's login ({@code masteruser} and {@code masterauth}), and tries it at each possible successor on a new
+ * connection. {@code ReplicationLoginDecision} chooses the logins to try, and turns the failures into messages ("objections") and commands
+ * that fix them.
  */
 public final class ReplicationLoginCheck implements ReplicationLoginDecision.LoginTester {
 

@@ -41,7 +41,7 @@ record SentinelGroupSnapshot(
         sentinels = List.copyOf(sentinels);
     }
 
-    /** Every replica that some sentinel lists, in its order. */
+    /** Every replica that any sentinel lists, in the order listed. */
     Set<NodeAddress> replicas() {
         Set<NodeAddress> all = new LinkedHashSet<>();
         for (SentinelState sentinel : sentinels) {
@@ -51,7 +51,7 @@ record SentinelGroupSnapshot(
         return all;
     }
 
-    /** Counts the reachable, failed and known sentinels. */
+    /** Counts the reachable, failed and known sentinels, which shows whether they have a majority for a failover. */
     Electorate electorate() {
         Set<String> ids = new HashSet<>();
         int maxOtherSentinels = 0;
@@ -66,8 +66,8 @@ record SentinelGroupSnapshot(
     }
 
     /**
-     * Shell commands that make all sentinels forget unreachable servers. Commented out, since only the operator knows whether those are
-     * gone for good.
+     * The {@code SENTINEL RESET} command lines that make all sentinels forget unreachable servers. {@code ShellText.decision} comments them
+     * out, since only the operator knows whether those servers are gone permanently.
      */
     List<String> sentinelResetCommands() {
         return cli.forget(name, sentinels.stream().map(SentinelState::address).toList(), primary).stream()

@@ -31,8 +31,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Performs a switchover (a planned change of primary, without data loss) of a Sentinel group. {@link Handover} does the part in which
- * writes are paused.
+ * Performs a switchover (a planned change of primary, without data loss) of a Sentinel group. {@code SENTINEL FAILOVER} alone can lose
+ * writes, and cannot be told which replica to promote.
+ *
+ * <p>This class does the checks, the preparation and the cleanup. {@link Handover} pauses writes, waits for the replicas to catch up, and
+ * triggers the failover.
  */
 final class SentinelSwitchover {
     /* Steps:
@@ -63,12 +66,16 @@ final class SentinelSwitchover {
     /** For testing permissions, which Sentinel checks before it looks up the name. No master name can contain a space. */
     private static final String INVALID_MASTER_NAME = "no such name";
 
+    /** Provides the connections, the current topology, and {@code await}, which polls a condition and returns false on timeout. */
     private final SwitchoverContext context;
+
     private final String masterName;
     /** In a reversal, the former primary that is to be restored; otherwise null. Some nodes then replicate through it, in a chain. */
     private final @Nullable NodeAddress reversalTarget;
 
+    /** The actions that revert temporary settings. {@code undoAll()} returns manual instructions for the actions that failed. */
     private final UndoLog undo;
+
     private final List<String> remarks = new ArrayList<>();
 
     SentinelSwitchover(SwitchoverContext context) {
@@ -86,6 +93,8 @@ final class SentinelSwitchover {
         try {
             context.reportProgress("Looking at " + masterName + " ...");
             SentinelGroupSnapshot group = awaitStableSnapshot();
+            // Chooses the sentinel that will run the failover, the possible successors, and the replica priorities to
+            // set.
             SwitchoverDecision decision = SwitchoverDecision.of(group, requestedTarget);
             checkPermissions(group, decision);
             checkLogins(group, decision);
@@ -114,7 +123,7 @@ final class SentinelSwitchover {
         }
     }
 
-    /** Restores what was changed, and returns the exception that reports the outcome. */
+    /** Restores what was changed, and returns the exception that reports the outcome. Its boolean says whether any change remains. */
     private SwitchoverException rollBack(RedisException failure) {
         List<String> manualSteps = undo.undoAll();
         String message = failure instanceof SwitchoverException
@@ -228,8 +237,9 @@ final class SentinelSwitchover {
     }
 
     /**
-     * Checks each node's masteruser and masterauth at the next primary. A wrong login of the current primary would otherwise show only
-     * after the switch. So the switchover is refused if only a missing ACL permission prevents this check.
+     * Tests each node's masteruser and masterauth at the next primary, since a wrong login would otherwise show only after the switch. If
+     * an ACL denies reading the logins, the switchover is refused, because the permission can be granted. If they are unreadable for
+     * another reason, it continues with a message.
      */
     private void checkLogins(SentinelGroupSnapshot group, SwitchoverDecision decision) {
         ReplicationLoginCheck loginCheck = new ReplicationLoginCheck(context.connections());
@@ -283,7 +293,10 @@ final class SentinelSwitchover {
         }
     }
 
-    /** Concurrent switchovers would lift each other's write pause. One that has ended stays in CLIENT LIST for a moment. */
+    /**
+     * Refuses to run beside another switchover, since each would end the other's write pause. Waits briefly, because a finished
+     * switchover's connection stays in CLIENT LIST for a moment.
+     */
     private void checkNoOtherSwitchover(SentinelGroupSnapshot group) {
         AdminConnection primary = context.dataNode(group.primary());
         boolean alone = context.await(
@@ -300,7 +313,7 @@ final class SentinelSwitchover {
         }
     }
 
-    /** Has every sentinel see the target as the best choice. */
+    /** Sets {@code replica-priority} so that the target is preferred, and waits until the sentinels have seen the new values. */
     private void prioritizeTarget(SwitchoverDecision decision) {
         context.checkNotCancelled();
         if (decision.target() == null) {
@@ -337,6 +350,7 @@ final class SentinelSwitchover {
             Map<NodeAddress, Integer> reported = new HashMap<>();
             SentinelState.fetchReplicas(context.sentinel(sentinel), masterName, context::toReachableAddress)
                     .forEach(replica -> reported.put(replica.address(), replica.priority()));
+            // known() maps a host name or IP address to the node's canonical address.
             return expectedPriorities.entrySet().stream()
                     .allMatch(each -> each.getValue()
                             .equals(reported.get(context.watcher().known(each.getKey()))));
@@ -386,6 +400,7 @@ final class SentinelSwitchover {
         if (!converged) {
             Set<NodeAddress> unableToFollow = followers.awaitNodesUnableToFollow();
             if (reversalTarget == null && !unableToFollow.isEmpty()) {
+                // Switches back if that loses no writes. Either way, the returned exception reports the outcome.
                 throw new SwitchoverReversal(context, result.from(), result.to(), unableToFollow)
                         .tryReverse(() -> switchBack(group, result.from(), followers));
             }
@@ -395,8 +410,10 @@ final class SentinelSwitchover {
     }
 
     /**
-     * Makes the old primary the primary again. Meanwhile the nodes that cannot follow the new primary follow the old one, which receives
-     * all its writes. So they are full replicas, and the sentinels see the first failover end.
+     * Makes the old primary the primary again, retrying as long as a failed attempt has changed nothing.
+     *
+     * <p>Nodes that cannot replicate from the new primary are first attached to the old primary, which is now a replica and forwards all
+     * writes. They thus catch up, and the sentinels see the first failover end.
      */
     private Switchover switchBack(SentinelGroupSnapshot group, NodeAddress oldPrimary, FollowerCheck followers) {
         NodeAddress oldAddress = group.announcedAddress(oldPrimary);

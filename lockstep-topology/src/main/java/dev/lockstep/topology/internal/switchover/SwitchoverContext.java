@@ -57,6 +57,11 @@ public final class SwitchoverContext implements AutoCloseable {
         this.clock = clock;
     }
 
+    /**
+     * Runs the switchover, and waits for its result. An interrupt only requests cancellation; the wait continues.
+     *
+     * @param target the replica to promote; null to have one chosen
+     */
     public static Switchover run(
             TopologyWatcher watcher,
             AdminConnections connections,
@@ -176,7 +181,7 @@ public final class SwitchoverContext implements AutoCloseable {
         return parseReplicationInfo(dataNode(node).execute("INFO", "replication"));
     }
 
-    /** Whether an address, such as a host name that only some servers use, leads to a data node that is known by another one. */
+    /** Whether two addresses, such as a host name and an IP address, lead to the same process (run ID); false if that is unknown. */
     boolean isSameServer(NodeAddress address, NodeAddress known) {
         AdminConnection other = connections.newConnection(address);
         try {
@@ -197,7 +202,10 @@ public final class SwitchoverContext implements AutoCloseable {
         return ReplicationAddresses.withTranslatedAddresses(ReplicationInfo.parse(text), this::toReachableAddress);
     }
 
-    /** The address at which this process reaches the server that announces this address. */
+    /**
+     * Applies the user's address translation to an address that a server announces, and maps the result to the node's canonical address
+     * ({@code known}).
+     */
     NodeAddress toReachableAddress(NodeAddress announced) {
         return watcher.known(watcher.deployment().addressTranslation().apply(announced));
     }

@@ -68,6 +68,7 @@ record SwitchoverDecision(
     private static void checkSentinels(SentinelGroupSnapshot group) {
         Electorate electorate = group.electorate();
         if (!electorate.hasMajority()) {
+            // count() and cure() are phrases: how many sentinels reply, and what to do about the others.
             throw SwitchoverErrors.refused(
                     electorate.count() + ", and a majority must; " + describeErrors(group) + electorate.cure(),
                     group.sentinelResetCommands());
@@ -133,6 +134,7 @@ record SwitchoverDecision(
             if (replicaInfo == null || primaryInfo == null) {
                 throw unreachableReplicaError(group, replica);
             }
+            // Why the replica must not be promoted, such as too much lag; null if it may be.
             String objection = ReplicaCheck.objection(group.primary(), primaryInfo, replica, replicaInfo);
             if (objection != null) {
                 throw SwitchoverErrors.refused("replica " + replica + " " + objection);

@@ -15,7 +15,7 @@ import javax.crypto.SecretKeyFactory;
 import javax.crypto.spec.PBEKeySpec;
 import org.jspecify.annotations.Nullable;
 
-/** The private key of a PEM file, in any of the forms that OpenSSL has written. */
+/** Reads the private key of a PEM file: PKCS#8, encrypted or not, or OpenSSL's older RSA and EC formats. */
 final class PrivateKeys {
     /* The JDK reads only PKCS#8, which wraps a key in one of the older formats together with its algorithm ID. */
 
@@ -71,6 +71,7 @@ final class PrivateKeys {
 
     /** Extracts the curve parameters, which follow the key in the older EC format. */
     private static byte[] curve(byte[] key) throws GeneralSecurityException {
+        // Der reads ASN.1 elements one by one. Unwrap the outer SEQUENCE, and scan its fields.
         Der parts = new Der(new Der(key).next());
         while (parts.hasMore()) {
             int tag = parts.tag();
@@ -90,7 +91,8 @@ final class PrivateKeys {
         String algorithm = "";
         try {
             EncryptedPrivateKeyInfo info = new EncryptedPrivateKeyInfo(key);
-            // PBES2 is the name of a family. Only the text of the parameters names the member.
+            // PBES2 is a family of algorithms. The JDK reveals the specific algorithm only in the parameters'
+            // toString().
             algorithm = info.getAlgName().equals("PBES2") || info.getAlgName().equals("1.2.840.113549.1.5.13")
                     ? String.valueOf(info.getAlgParameters())
                     : info.getAlgName();

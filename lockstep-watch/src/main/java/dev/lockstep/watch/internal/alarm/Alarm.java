@@ -29,13 +29,20 @@ public record Alarm(int schemaVersion, Instant at, String status, String name, S
         Json.requireFields(at, status, name, summary, finding);
     }
 
-    /** The alarms for a change of findings. A warning that becomes an error fires again, and is not resolved. */
+    /**
+     * Returns a firing alarm for each new finding, and a resolved alarm for each finding that has ended. A finding's identity is its code,
+     * severity and location, so a warning that becomes an error fires again; the warning is not reported as resolved.
+     */
     static List<Alarm> forChanges(
             String name, List<Issue> before, List<Issue> after, Severity minSeverity, long nowMillis) {
         return forChanges(name, before, after, List.of(), minSeverity, nowMillis);
     }
 
-    /** @param accepted findings that are still active, but missing from {@code after} because the user has accepted them */
+    /**
+     * As above, with silenced findings.
+     *
+     * @param accepted findings that are still active, but missing from {@code after} because the user has silenced them
+     */
     static List<Alarm> forChanges(
             String name,
             List<Issue> before,
@@ -73,6 +80,7 @@ public record Alarm(int schemaVersion, Instant at, String status, String name, S
         if (accepted.stream().anyMatch(other -> other.identity().equals(issue.identity()))) {
             return of(nowMillis, RESOLVED, name, "accepted", issue, issue.seen());
         }
+        // A data-loss finding ends only because it has aged out, so its text must not suggest a recovery.
         return issue.isLoss()
                 ? of(
                         nowMillis,
@@ -113,7 +121,7 @@ public record Alarm(int schemaVersion, Instant at, String status, String name, S
                 1, Instant.ofEpochMilli(nowMillis), status, name, summary.replaceAll("\\p{Cntrl}+", " "), issue);
     }
 
-    /** Such as {@code [accepted]}. The stored format of a queued alarm has it only as the start of the summary. */
+    /** The bracketed start of the summary, such as {@code [accepted]}. The stored JSON has no separate field for it. */
     String label() {
         return summary.substring(0, summary.indexOf(']') + 1);
     }

@@ -29,12 +29,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Turns changes of findings (detected problems) and events into alarms, logs them, and delivers them through one {@link Outbox} per
- * receiver. For chat and paging services, a {@link FailoverAlarmGrouper} first merges the findings of a failover into one alarm. A "name" identifies a
- * monitored deployment, copy or backup.
+ * Turns changes of findings (detected problems) and events into alarms, logs them, and delivers them. Each receiver has an {@code Outbox},
+ * a queue that remembers which findings the receiver knows, and schedules retries. A "name" identifies a monitored deployment, sync job or
+ * backup.
  *
- * <p>Each receiver has its own thread, and so has the file writer, so a slow one delays nothing else. One lock guards the state, and is
- * never held during I/O.
+ * <p>Commands and plain webhooks ("JSON receivers") get every finding at once. For chat and paging services, a {@code FailoverAlarmGrouper}
+ * delays ("holds") the findings that accompany a failover, and replaces them with one alarm.
+ *
+ * <p>Each receiver has its own thread, and another thread saves the state to a file, so slow I/O delays nothing else. One lock guards the
+ * state, and is never held during I/O.
  */
 public final class AlarmDispatcher implements AutoCloseable {
 
@@ -44,8 +47,8 @@ public final class AlarmDispatcher implements AutoCloseable {
     private static final long RETRY_DELAY_MILLIS = 5_000;
 
     /**
-     * After a crash, the saved history may lack a finding that receivers know. It stays active ("unconfirmed") for this long, so that the
-     * first check can find it again.
+     * After a crash, the saved history may lack a finding whose alarm was already sent. Such a finding stays active ("unconfirmed") for
+     * this long, so that it is not resolved before the first health check can find it again.
      */
     private static final long CONFIRM_WINDOW_MILLIS = 30_000;
 
@@ -105,7 +108,7 @@ public final class AlarmDispatcher implements AutoCloseable {
         return byName;
     }
 
-    /** Tries each receiver once, says what happened, and returns whether all took the alarm. */
+    /** Sends one test alarm to each receiver, passes each result to {@code lines}, and returns whether all were delivered. */
     public static boolean sendTestAlarm(List<AlarmReceiver> receivers, Clock clock, Consumer<String> lines)
             throws InterruptedException {
         boolean allDelivered = true;
@@ -140,6 +143,7 @@ public final class AlarmDispatcher implements AutoCloseable {
                 accepted, current.stream().filter(issue -> !raisesAlarms(issue)).toList());
         activeByName.put(name, alarming);
         FailoverAlarmGrouper grouper = grouperOf(name);
+        // The token changes whenever the grouper has new state to save.
         Object tokenBefore = grouper.changeToken();
         FailoverAlarmGrouper.Result grouped = grouper.update(alarming, silenced, nowMillis);
         boolean changed = !tokenBefore.equals(grouper.changeToken());
@@ -200,6 +204,7 @@ public final class AlarmDispatcher implements AutoCloseable {
         }
         LOG.info("{}", alarm.summary());
         FailoverAlarmGrouper grouper = grouperOf(name);
+        // Skip an outage event if a finding has already reported that outage.
         if (!event.kind().equals(Event.OUTAGE) || !grouper.hasOutageFindingFor(event)) {
             jsonOutboxes().forEach(outbox -> outbox.add(alarm));
         }
@@ -256,7 +261,9 @@ public final class AlarmDispatcher implements AutoCloseable {
         notifyAll();
     }
 
-    /** Not in the constructor, so that a watch that cannot start sends nothing, and leaves no thread. */
+    /**
+     * Starts the threads on first use. Doing so in the constructor would send alarms and leak threads if the rest of the startup failed.
+     */
     private void start() {
         if (!started && !threads.isShutdown()) {
             started = true;
@@ -310,7 +317,7 @@ public final class AlarmDispatcher implements AutoCloseable {
     private void send(Outbox outbox) throws InterruptedException {
         Outbox.Message message = awaitMessage(outbox);
         if (outbox.receiver.isAtMostOnce()) {
-            file.save(this::content); // first, so that no crash runs a command twice
+            file.save(this::content); // saved without this alarm first, so that a command is not repeated after a crash
         }
         DeliveryException failure;
         try {

@@ -143,7 +143,12 @@ enum AlarmFormat {
         }
     }
 
-    /** @param forceResolve resolves the alert of an event */
+    /**
+     * Builds the PagerDuty request that triggers or resolves an incident. Alarms about the same finding (detected problem) share a
+     * deduplication key.
+     *
+     * @param forceResolve whether to resolve the incident even for a one-time event, which has no resolved alarm
+     */
     static Map<String, Object> forPagerDuty(Alarm alarm, String routingKey, boolean forceResolve) {
         Issue finding = alarm.finding();
         String key = "lockstep-"

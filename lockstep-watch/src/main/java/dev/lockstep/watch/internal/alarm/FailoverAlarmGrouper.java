@@ -14,9 +14,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reduces a failover in one deployment to a single alarm. It holds back the findings (detected problems) that typically accompany a
- * failover, such as "no-primary", and drops those that a failover event then explains. The others raise their alarm late, even if they have
- * ended meanwhile. Times are epoch milliseconds.
+ * Reduces a failover in one deployment to a single alarm. A failover causes several <em>findings</em> (detected problems), such as
+ * "no-primary" and "replica-down", before the <em>event</em> that records the failover itself is available.
+ *
+ * <p>This class holds such findings back. If a finding ends and an event explains it, only the event raises an alarm. If the finding
+ * outlasts its hold time, or no event explains it, it is released ("told") to the receivers late, even if it has ended meanwhile.
+ *
+ * <p>An event's {@code former()} is the previous primary, or null if the primary did not change. Times are epoch milliseconds.
  */
 final class FailoverAlarmGrouper {
 
@@ -26,7 +30,7 @@ final class FailoverAlarmGrouper {
     /** A failover's event comes up to 10 s after the promotion, because it measures the time to the first write. */
     static final long EVENT_DELAY_MILLIS = 12_000;
 
-    /** For how long warnings wait during an outage. By default the sentinels need 30 s to begin. */
+    /** How long warnings are held during an outage. By default, sentinels start a failover only after 30 s. */
     static final long OUTAGE_HOLD_MILLIS = 60_000;
 
     /** For how long after a failover the former primary and the replicas may take to come back. */
@@ -244,6 +248,10 @@ final class FailoverAlarmGrouper {
                                 .anyMatch(recent -> recent.event.former() != null && explains(recent, finding)));
     }
 
+    /**
+     * Takes the unsent alarms of events. If the event's outage finding was already released, the alarm waits briefly, to go out together
+     * with that finding's resolution.
+     */
     private List<Alarm> takeDueEventAlarms(long nowMillis) {
         List<Alarm> due = new ArrayList<>();
         for (int i = 0; i < recentEvents.size(); i++) {
@@ -305,7 +313,7 @@ final class FailoverAlarmGrouper {
         return issue.level() == Severity.ERROR;
     }
 
-    /** A clock that is set back must not hold an alarm for long. */
+    /** The absolute time difference, so that setting the clock back does not delay an alarm for long. */
     private static long ageMillis(long sinceMillis, long nowMillis) {
         return Math.abs(nowMillis - sinceMillis);
     }

@@ -24,8 +24,12 @@ import org.slf4j.LoggerFactory;
  * The alarm queue of one receiver (a webhook or command). It decides which message is next, with batching, backoff and retries, but does no
  * I/O.
  *
- * <p>Alarms go out in order. If the receiver keeps rejecting one and accepts the next, the rejected one is <em>parked</em> and retried
- * rarely. Firing alarms are repeated to Alertmanager, where they would otherwise expire.
+ * <p>An alarm is <em>firing</em> when a finding (a detected problem) appears, and <em>resolved</em> when it ends; both have the same
+ * {@code dedupKey()}. An <em>event</em> alarm, such as a failover, is never resolved.
+ *
+ * <p>Alarms go out in order. If the receiver keeps rejecting an alarm but accepts the next, the rejected alarm is <em>parked</em>: it no
+ * longer blocks the queue, and is retried rarely. Shell commands are <em>at-most-once</em> receivers, and are never retried. Firing alarms
+ * are repeated to Alertmanager, where they would otherwise expire.
  */
 public final class Outbox {
 
@@ -67,7 +71,9 @@ public final class Outbox {
     static final class QueuedAlarm {
         private final Alarm alarm;
         private int attempts;
+        /** The attempts that the receiver rejected, as opposed to those for which it was unreachable or overloaded. */
         private int refusals;
+
         private long lastAttemptMillis;
         private @Nullable String problem;
         private boolean countedAsFailed;
@@ -96,14 +102,18 @@ public final class Outbox {
 
     private final Consumer<Delivery> deliveryLog;
     private final Map<String, List<Issue>> findingsByName;
+    /** The firing alarms that were delivered and are not yet resolved. */
     private final Map<List<String>, Alarm> firingByKey = new LinkedHashMap<>();
+
     private final List<QueuedAlarm> queue = new ArrayList<>();
 
     private @Nullable Message inFlight;
     /** The repeatedly rejected entry that the next message should skip; null if there is none. */
     private @Nullable QueuedAlarm toBypass;
 
+    /** The receiver's last error; null after a successful delivery. */
     private @Nullable String problem;
+
     private int consecutiveFailures;
     private long lastCallMillis;
     private long delayMillis;
@@ -146,7 +156,11 @@ public final class Outbox {
                 .forEach(alarm -> firingByKey.put(alarm.dedupKey(), alarm));
     }
 
-    /** Queues what has changed, and returns whether anything has. */
+    /**
+     * Queues an alarm for each finding that has appeared or ended, and returns whether there was any.
+     *
+     * @param accepted the active findings that the user has silenced
+     */
     boolean updateFindings(String monitoredName, List<Issue> issues, List<Issue> accepted, long nowMillis) {
         List<Alarm> alarms =
                 Alarm.forChanges(monitoredName, findingsOf(monitoredName), issues, accepted, Severity.NOTE, nowMillis);
@@ -244,6 +258,7 @@ public final class Outbox {
         queue.removeAll(orphanResolutions);
     }
 
+    /** A message with one other alarm, to test whether the receiver rejects only {@code refused}; null if no other alarm may be sent. */
     private @Nullable Message messageBypassing(QueuedAlarm refused) {
         return firstOfEachKey().stream()
                 .filter(each -> !each.parked && !each.equals(refused))
@@ -356,6 +371,8 @@ public final class Outbox {
         }
         long backoffMillis = Math.min(MAX_BACKOFF_MILLIS, 1_000L << Math.min(consecutiveFailures++, FAILURE_THRESHOLD));
         delayMillis = Math.max(Math.max(backoffMillis, failure.pauseMillis), receiver.format().minIntervalMillis);
+        // A single alarm was rejected. That is expected for a parked alarm, so it causes no backoff. Any other alarm
+        // is bypassed once it reaches the threshold.
         if (failure.refused && message.bypassed == null && message.entries.size() == 1) {
             QueuedAlarm only = message.entries.get(0);
             if (only.parked) {

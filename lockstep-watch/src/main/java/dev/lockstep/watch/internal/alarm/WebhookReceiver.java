@@ -72,7 +72,10 @@ public final class WebhookReceiver implements AlarmReceiver {
         return new WebhookReceiver(AlarmFormat.JSON, () -> url, null, List.of(), Map.of());
     }
 
-    /** Reads {@code FORM=ADDRESS[,secret=SOURCE][,header=SOURCE]...}. */
+    /**
+     * Parses the value of {@code --alarm}: {@code FORM=ADDRESS[,secret=SOURCE][,header=SOURCE]...}. FORM names the service, such as
+     * {@code slack}. A SOURCE is {@code file:PATH} or {@code env:NAME}.
+     */
     public static WebhookReceiver parse(String text, Map<String, String> environment) {
         String[] parts = OPTION_SEPARATOR.split(text.strip(), -1);
         String[] formatAndAddress = parts[0].split("=", 2);
@@ -196,6 +199,10 @@ public final class WebhookReceiver implements AlarmReceiver {
         }
     }
 
+    /**
+     * Sends one request. It fails as "unavailable" if no other alarm would get through either (0 requests no extra pause before the retry),
+     * and otherwise as "refused".
+     */
     private void post(Target target, AlarmFormat.Request request) throws DeliveryException {
         String viaProxy = target.proxy == null ? "" : " through the proxy " + target.proxy;
         Http.Response response;

@@ -38,7 +38,8 @@ final class WebhookResponseCheck {
     private WebhookResponseCheck() {}
 
     /**
-     * Throws unless the alarm was accepted.
+     * Throws unless the alarm was accepted. The exception is "unavailable", with a minimum pause before the retry, if the service is down
+     * or rate-limited; otherwise it is "refused".
      *
      * @param secrets redacted from the response before it is quoted
      */

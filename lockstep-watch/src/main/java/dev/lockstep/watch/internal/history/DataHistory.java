@@ -43,10 +43,12 @@ public final class DataHistory {
         }
     }
 
+    /** Each shard's time series and loss detector, by shard name. */
     private final Map<String, ShardData> shards = new TreeMap<>();
+
     private final List<Loss> losses;
 
-    /** The shards of an earlier run that were not found again yet. */
+    /** The shards that were saved before this monitor restarted, and that match no current shard yet. */
     private final Set<String> unmatchedSavedShards;
 
     /** For each shard, the last sample that triggered a save. */
@@ -62,8 +64,8 @@ public final class DataHistory {
     }
 
     /**
-     * Matches the current shards to saved ones by their slots, since cluster shards may be named differently in each run. Returns the new
-     * names by the old.
+     * Matches the current shards to saved shards by their slots, since cluster shards may be named differently after this monitor restarts.
+     * Also drops expired losses. Returns a map from old to new shard names.
      */
     synchronized Map<String, String> matchShards(List<Shard> currentShards, long nowMillis) {
         Map<String, String> renamed = new HashMap<>();
@@ -107,7 +109,10 @@ public final class DataHistory {
         return detected == null ? null : recordLoss(detected);
     }
 
-    /** Returns the writes lost with a replaced primary that kept accepting them, once it has stopped; else null. */
+    /**
+     * Checks for a split brain: a replaced primary that keeps accepting writes. Returns the resulting loss once that server has stopped
+     * acting as a primary; otherwise null.
+     */
     public synchronized @Nullable Loss checkFormerPrimary(Shard shard, Function<Node, List<DataSample>> samplesOf) {
         Loss detected = dataOf(shard.name()).checkFormerPrimary(shard, samplesOf);
         return detected == null ? null : recordLoss(detected);
@@ -115,7 +120,8 @@ public final class DataHistory {
 
     /** Returns the losses from slots that have moved without their keys. Call it after adding the samples. */
     public synchronized List<Loss> checkSlotMoves(List<Shard> currentShards, long nowMillis) {
-        // Skip a loss if another loss of the same shard was already recorded in its period.
+        // Skip a loss if the shard already has one recorded since keptUntil(), the last moment at which the data was
+        // intact.
         return moves.update(currentShards, this::dataOf, nowMillis).stream()
                 .filter(detected -> losses.stream()
                         .noneMatch(known -> known.shard().equals(detected.shard())
@@ -176,6 +182,7 @@ public final class DataHistory {
         return List.copyOf(losses);
     }
 
+    /** The number of full syncs that the primaries have served since this monitor started. */
     synchronized long fullCopies() {
         return shards.values().stream().mapToLong(ShardData::fullCopies).sum();
     }
@@ -196,6 +203,7 @@ public final class DataHistory {
         return revision;
     }
 
+    /** Each shard's time series for a chart's time range. */
     public synchronized List<Series.Columns> columns(Range range, long nowMillis) {
         return shards.entrySet().stream()
                 .map(shard -> shard.getValue().columns(shard.getKey(), range, nowMillis))

@@ -138,8 +138,8 @@ public record DataSample(
     }
 
     /**
-     * Whether it has restarted from files that may lack writes, with no replication ID to prove otherwise. A smaller AOF may also be due to
-     * a rewrite.
+     * Whether the server has restarted from an RDB or AOF file that may lack writes, and its replication ID does not continue the earlier
+     * one. Without an AOF, the sign is unsaved changes. With an AOF, it is a smaller file, although a rewrite also causes that.
      */
     boolean mayLackChanges(DataSample earlier) {
         return hasRestartedSince(earlier)

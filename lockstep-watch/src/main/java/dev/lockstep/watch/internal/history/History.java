@@ -97,6 +97,8 @@ public final class History {
         closedSpans = new ArrayDeque<>(saved.spans);
         events = new ArrayList<>(saved.events);
         for (Event event : events) {
+            // An ANSWERS event (a node is reachable again) carries that node's downtime, which is not an outage of the
+            // shard.
             if (event.outageMillis() != null && !event.kind().equals(Event.ANSWERS)) {
                 recordOutage(event.outageMillis());
             }
@@ -139,7 +141,7 @@ public final class History {
         return span == null ? nowMillis : span.from;
     }
 
-    /** Ends the spans of the nodes that are members no more, and forgets what is too old. */
+    /** Closes the spans of nodes whose addresses are not in {@code members}, and drops spans and events beyond the age and count limits. */
     public synchronized void prune(Set<String> members, long nowMillis) {
         openSpanByAddress
                 .values()
@@ -162,6 +164,7 @@ public final class History {
         }
     }
 
+    /** Records a replication lag. Each chart range keeps the highest lag per step (time bucket). */
     public synchronized void recordLag(long millis, long nowMillis) {
         lag.forEach((range, steps) -> {
             long stepStartMillis = nowMillis - nowMillis % range.stepMillis();
@@ -178,6 +181,8 @@ public final class History {
         events.add(event);
         unreportedEvents.add(event);
         events.sort(Comparator.comparing(Event::at));
+        // former() is the previous primary, and is set only if the primary has changed. A "full copy" is a replica's
+        // full sync.
         failovers += event.former() != null ? 1 : 0;
         fullCopies += event.kind().equals(Event.FULL_COPY) ? 1 : 0;
         dataLosses += event.kind().equals(Loss.CODE) ? 1 : 0;
@@ -190,7 +195,7 @@ public final class History {
         eventRevision++;
     }
 
-    /** Removes and returns the unreported events that match the predicate. */
+    /** Removes and returns the events that match the predicate and have not yet been passed on for alarms. */
     public synchronized List<Event> takeUnreported(Predicate<Event> ready) {
         List<Event> taken = unreportedEvents.stream().filter(ready).toList();
         unreportedEvents.removeAll(taken);

@@ -14,8 +14,12 @@ import org.jspecify.annotations.Nullable;
  * Detects data loss in one shard by comparing consecutive INFO samples of its primary.
  *
  * <p>Fewer keys alone are no loss, since applications delete keys and keys expire. There must also be a cause: a flush, or a discontinuity
- * (a restart or failover). In a sample, {@code history} is the replication ID, {@code parent} the previous one, {@code cut} the offset at
- * which they forked, and {@code lapsed} the count of expired and evicted keys.
+ * (a restart or failover). For example, if the primary was sampled at offset 900 and its promoted replica forked at offset 500, the writes
+ * in between are lost.
+ *
+ * <p>In a sample, {@code history} is the replication ID, {@code parent} the previous replication ID, and {@code cut} the offset at which
+ * they forked. {@code lapsed} counts expired and evicted keys, {@code loaded} the keys loaded from the RDB file, and {@code changes} is
+ * {@code rdb_changes_since_last_save}. A negative number means "not reported", or for {@code aofBytes}, that there is no AOF.
  */
 final class LossDetector {
 
@@ -62,6 +66,7 @@ final class LossDetector {
 
     private @Nullable DataSample last;
     private int slotCount;
+    /** Whether {@code last} was saved before this monitor restarted, so that the time since then was not observed. */
     private boolean lastIsFromPreviousRun;
 
     /** @param slotCount how many slots the shard had at the saved sample */
@@ -194,11 +199,14 @@ final class LossDetector {
     /** Returns the loss from an observed restart or failover, or null unless memory use, offsets or key counts confirm it. */
     private @Nullable LossEstimate confirm(
             LossEstimate candidate, DataSample previous, DataSample current, long expectedKeys) {
+        // The server restarted from files that may lack writes, and its memory use fell although few keys can have
+        // expired. Without an AOF, all unsaved changes are lost.
         if (current.mayLackChanges(previous) && expectedKeys >= previous.keys() * 0.9 && hasShrunk(previous, current)) {
             return previous.aofBytes() < 0
                     ? new LossEstimate(candidate.cause, candidate.keysAfter, previous.changes())
                     : candidate;
         }
+        // Otherwise require lost writes, or missing keys that deletions in the AOF cannot explain.
         boolean deleted = current.hasRestartedSince(previous)
                 && hasLoggedDeletions(previous, current, expectedKeys - candidate.keysAfter);
         return candidate.writes > 0 || (isTooFew(candidate.keysAfter, expectedKeys) && !deleted) ? candidate : null;
@@ -278,6 +286,8 @@ final class LossDetector {
             if (keysNow < keysBefore / 2.0) {
                 gone += keysBefore;
             } else if (changes >= keysBefore + keysNow + (keysNow < keysBefore * 0.9 ? 0 : 2 * recentWrites)) {
+                // The key count has not halved, but there were enough changes for a flush and a refill. If the count
+                // has barely dropped, the condition also allows for twice the usual writes.
                 refilled = Math.max(refilled, keysBefore);
             }
         }
@@ -301,7 +311,10 @@ final class LossDetector {
         return Math.max(counted, Math.min(previous.expiring(), Math.round(2 * Math.max(byRate, byTtl))));
     }
 
-    /** Whether more keys are missing than the applications may have deleted since the previous sample. */
+    /**
+     * Whether more keys are missing than applications may have deleted. The tolerance is twice the largest recent drop, capped at half of
+     * the keys (or {@code MIN_SIGNIFICANT_KEYS}, if that is more). The missing keys must also reach 1% or {@code ALWAYS_SIGNIFICANT_COUNT}.
+     */
     private boolean isTooFew(long keys, long expectedKeys) {
         long maxRecentDrop = keyDrops.stream().mapToLong(KeyDrop::keys).max().orElse(0);
         long missing = expectedKeys - keys;

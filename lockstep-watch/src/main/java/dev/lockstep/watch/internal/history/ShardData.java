@@ -53,14 +53,17 @@ final class ShardData {
      */
     private record FormerPrimary(DataSample sample, LossDetector detector, DataSample successor) {}
 
+    /** One time series for each time range of the web page's charts. */
     private final Map<Range, Series> series = new EnumMap<>(Range.class);
+    /** Compares each sample with the previous one, and reports data lost in a flush, restart or failover. */
     private LossDetector detector;
+
     private @Nullable FormerPrimary former;
     private List<SlotRange> slots;
     private long seenAtMillis;
     private long unverifiedRestartAtMillis;
 
-    /** The last sample since this process started. */
+    /** The last sample since this monitor started. Its counts are -1 if the server does not report them. */
     private @Nullable DataSample lastSample;
 
     private @Nullable Long writesPerSecond;
@@ -145,6 +148,8 @@ final class ShardData {
             return null;
         }
         former = null;
+        // Nothing is lost if the replaced server is the primary again, with the same replication ID ("history").
+        // Otherwise compare its final sample with the successor's first.
         DataSample latest = lastSampleWithKeys();
         boolean isBack = latest != null
                 && latest.isSameProcess(replaced.sample)
@@ -200,7 +205,10 @@ final class ShardData {
                 .filter(keys -> keys >= 0);
     }
 
-    /** The highest key count since the given time, or since the last burst of deletes if that is later. */
+    /**
+     * The highest key count since the given time, or since the last burst of deletes if that is later. Past counts are the minimum of their
+     * time bucket.
+     */
     long peakKeys(long sinceMillis, long nowMillis) {
         DataSample latest = lastSampleWithKeys();
         long currentKeys = latest == null ? 0 : latest.keys();
@@ -228,7 +236,7 @@ final class ShardData {
         return seenAtMillis;
     }
 
-    /** How many slots it had in common with this shard. */
+    /** How many of the last recorded slots belong to the given shard. */
     int countCommonSlots(Shard shard) {
         BitSet common = SlotRange.toSet(slots);
         common.and(SlotRange.toSet(shard.slots()));

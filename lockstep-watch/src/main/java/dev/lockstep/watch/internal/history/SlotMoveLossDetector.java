@@ -25,9 +25,10 @@ final class SlotMoveLossDetector {
     static final long SETTLE_MILLIS = 12_000;
 
     /**
-     * Slots that have left a shard.
+     * A pending evaluation of slots that have left a shard.
      *
-     * @param from the shard as it was before the first of them left
+     * @param from the shard before the first slot left
+     * @param sample the last INFO sample of its primary at that time
      * @param peakKeys its highest key count shortly before
      * @param existingShards the shards at that time. All keys of a newer shard count as gained
      */
@@ -78,6 +79,7 @@ final class SlotMoveLossDetector {
             Move move, List<Shard> currentShards, Function<String, ShardData> data, long nowMillis) {
         String name = move.from.name();
         BitSet slots = departedSlots(move.from, lastShards.get(name));
+        // Assume that the keys were spread evenly over the slots.
         long expectedMovedKeys = move.peakKeys
                 * slots.cardinality()
                 / SlotRange.toSet(move.from.slots()).cardinality();
@@ -103,6 +105,8 @@ final class SlotMoveLossDetector {
             }
         }
         long missing = Math.min(expectedMovedKeys, move.peakKeys - keysAfter);
+        // Report a loss if at least half of the expected keys have left, and less than a quarter of those have
+        // arrived. The last two arguments are the lost writes (0 for unknown) and the moment to restore from a backup.
         return missing >= LossDetector.MIN_SIGNIFICANT_KEYS && missing >= expectedMovedKeys / 2 && gained < missing / 4
                 ? Optional.of(new Loss(
                         Loss.truncateToSecond(move.lastMovedAtMillis),

@@ -48,7 +48,7 @@ public final class Http {
                 description + " is malformed. Expected http://HOST:PORT or https://HOST/PATH, without spaces");
     }
 
-    /** Asks for a body, and reads at most its first {@link #MAX_BODY_BYTES} bytes. The body is empty unless the status is 200. */
+    /** Sends a GET, and stops reading the body after about {@code MAX_BODY_BYTES}. The body is empty unless the status is 200. */
     public static HttpReply get(URI uri, @Nullable String token, Duration timeout) throws IOException {
         HttpURLConnection connection = open(uri, null, timeout);
         if (token != null) {

@@ -33,8 +33,10 @@ public record WatchState(
      * One Redis deployment.
      *
      * @param reached whether any of its servers is reachable
-     * @param unkeptPromises the client guarantees that do not hold there, with the reasons
-     * @param limits sentences about those, and about what cannot be monitored
+     * @param findings the detected problems that the user has not silenced
+     * @param notChecked the health checks that could not be evaluated
+     * @param unkeptPromises the client guarantees that this deployment cannot support, with the reasons
+     * @param limits sentences for the user about the unsupported guarantees, and about what cannot be monitored
      */
     public record DeploymentState(
             String name,
@@ -129,6 +131,7 @@ public record WatchState(
             return reached || !findings.isEmpty() || !accepted.isEmpty();
         }
 
+        /** Returns this view with the verdict's health, and its split into active and silenced findings. */
         public CopyView with(Verdict verdict) {
             return new CopyView(
                     name, url, verdict.health(), reached, verdict.findings(), verdict.accepted(), state, members);
@@ -159,7 +162,7 @@ public record WatchState(
         public static final String FOREIGN = "foreign";
     }
 
-    /** One backup, with the facts of its last {@link BackupReport}. */
+    /** One backup, as last read from its folder. */
     public record BackupView(
             String name,
             String folder,

@@ -110,7 +110,7 @@ final class CopyMembers {
         return resultsByMember;
     }
 
-    /** Whether every member answers at exactly one address, and no address has anything else. */
+    /** Whether every member is reachable at exactly one URL, and every URL belongs to a member. */
     static boolean isComplete(List<MemberView> members) {
         return members.stream().allMatch(member -> member.status().equals(MemberView.REACHABLE));
     }
@@ -120,6 +120,7 @@ final class CopyMembers {
      * phase "connecting" and no metrics. Null if no URL is reachable.
      */
     static @Nullable CopyState aggregate(List<MemberView> members) {
+        // silence() is the reason why a member is unreachable, or null.
         List<CopyState> states = members.stream()
                 .filter(member -> member.silence() == null)
                 .map(MemberView::state)
@@ -175,6 +176,8 @@ final class CopyMembers {
                 .map(CopyState::comparison)
                 .filter(Objects::nonNull)
                 .toList();
+        // From worst to best: differing keys, a failed comparison, any other verdict than "equal". The oldest wins a
+        // tie.
         Comparison worst = all.stream()
                 .max(Comparator.<Comparison, Boolean>comparing(each -> each.different() > 0)
                         .thenComparing(CopyRules::isFailedComparison)

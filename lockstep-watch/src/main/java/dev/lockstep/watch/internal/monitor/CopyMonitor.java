@@ -39,7 +39,9 @@ public final class CopyMonitor {
     private final String name;
     private final List<URI> urls;
     private final Supplier<@Nullable String> token;
+    /** Derives the issues to report, such as lag or an unreachable member, from the polled states. */
     private final CopyRules rules;
+
     private final AtomicReferenceArray<PollResult> results;
     private final AtomicBoolean polling = new AtomicBoolean();
     private volatile CopyView view;
@@ -58,6 +60,7 @@ public final class CopyMonitor {
         return view;
     }
 
+    /** Polls all URLs in parallel, unless a round is still running. The last poll to finish updates the view. */
     public void poll(Executor executor, Clock clock) {
         if (polling.compareAndSet(false, true)) {
             AtomicInteger remaining = new AtomicInteger(urls.size());
@@ -92,6 +95,7 @@ public final class CopyMonitor {
         PollResult first = all.get(0);
         // The member list is empty for a copy of one process, whose state is then used directly.
         CopyState state = members.isEmpty() && first.error() == null ? first.state() : CopyMembers.aggregate(members);
+        // "Complete" means that each member is reachable at exactly one URL, which also holds for an empty list.
         if (state != null && CopyMembers.isComplete(members)) {
             view = view(true, rules.evaluate(state, before, nowMillis), state, members);
         } else {

@@ -175,7 +175,7 @@ public final class CopyRules {
                 "Run each member once, all with the same number of members. Give watch the address of each under one name.");
     }
 
-    /** Keeps each earlier finding, unless this check has found it again or has a current answer for its code. */
+    /** Adds the previous findings to the fresh ones, except those whose code was found again or is in {@code recheckedCodes}. */
     private List<Issue> mergeWithPrevious(
             List<Finding> fresh, Set<String> recheckedCodes, List<Issue> previous, long nowMillis) {
         List<Finding> findings = new ArrayList<>(fresh);
@@ -187,6 +187,9 @@ public final class CopyRules {
         return debounce(findings, previous, nowMillis);
     }
 
+    /**
+     * Converts findings to issues (findings with a start time). A new finding is left out until it has lasted for {@code DEBOUNCE_MILLIS}.
+     */
     private List<Issue> debounce(List<Finding> findings, List<Issue> previous, long nowMillis) {
         firstSeenMillisByCode
                 .keySet()

@@ -29,7 +29,9 @@ final class DataMonitor {
 
     private static final long SAMPLE_RETENTION_MILLIS = 10_000;
 
+    /** The deployment's event log. Its {@code data} part stores the samples, and returns a loss when a new sample reveals one. */
     private final History history;
+
     private final DataSampleBuffer samples;
     private final Map<String, NotChecked> notChecked = new LinkedHashMap<>();
 
@@ -50,6 +52,7 @@ final class DataMonitor {
             }
             recordLoss(history.data.addSample(sample, shard), nowMillis);
         }
+        // A replaced primary may have kept accepting writes, which are lost once it stops acting as a primary.
         recordLoss(history.data.checkFormerPrimary(shard, samples::drain), nowMillis);
         WatchState.Data data = history.data.recordCurrentStats(
                 shard, nowMillis - samples.interval().toMillis() - SAMPLE_GRACE_MILLIS, nowMillis);
@@ -78,7 +81,10 @@ final class DataMonitor {
         return data;
     }
 
-    /** Compares this run's first sample with the previous run's last, to detect a change of primary in between. */
+    /**
+     * Records a change of primary that happened while this monitor was stopped, by comparing the last saved sample with the first new one.
+     * A restart at the same address does not count. The event's outage and loss are unknown (null).
+     */
     private void recordChangeWhileStopped(@Nullable DataSample stored, DataSample first, Shard shard, long nowMillis) {
         if (stored != null
                 && !first.isSameProcess(stored)

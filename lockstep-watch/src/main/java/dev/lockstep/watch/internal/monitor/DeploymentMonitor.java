@@ -44,9 +44,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Monitors one Redis deployment: turns each topology update into node states, lag measurements and events, records them in its
- * {@link History}, and merges its own findings with those of the periodic doctor checks. A "hidden" replica is one that is visible only in
- * its primary's INFO. Confined to the thread of {@code Watch}.
+ * Monitors one Redis deployment: turns each topology update into node states, lag measurements and events, and records them in its
+ * {@code History}. It also merges its own findings (detected problems, called issues once they have a start time) with those of the
+ * "doctor", the periodic health checks.
+ *
+ * <p>A "hidden" replica is visible only in its primary's INFO. A position's {@code history()} is its replication ID, and
+ * {@code parentHistory()} is the previous ID. Confined to the thread of {@code Watch}.
  */
 public final class DeploymentMonitor {
 
@@ -56,23 +59,30 @@ public final class DeploymentMonitor {
     private static final int RECENT_EVENTS = 20;
     private static final long PRIMARY_DOWN_AFTER_MILLIS = 2_000;
 
-    /* A server that misses its timeout is polled every 15 ms. With a client's short timeouts, a busy moment of this process would make many
-     * servers time out, and polling them would keep it busy. So these replace the defaults, but not what the user has set. */
+    /* These timeouts replace the client's shorter defaults, but not the user's settings. A server that times out is polled every 15 ms.
+     * With short timeouts, a CPU spike in this process would make many servers time out, and polling them would prolong the spike. */
     private static final Duration SOCKET_TIMEOUT = Duration.ofMillis(750);
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(3);
 
     public final String name;
+    /** The connections to the deployment. Its {@code watcher()} polls the servers and maintains the topology. */
     public final Observation observation;
+
     public final History history;
 
     private final Deployment deployment;
     private final String uri;
     private final Clock clock;
+    /** Each node's replication offset over time, which converts a lag in bytes into a lag in milliseconds. */
     private final Map<NodeAddress, OffsetLog> offsetLogs = new ConcurrentHashMap<>();
+
     private final Map<String, FailoverDetector> failoverDetectors = new HashMap<>();
     private final Set<String> recordedAsUnreachable = new HashSet<>();
+    /** Tracks key counts and memory, and detects data loss. */
     private final DataMonitor data;
+    /** Produces the findings about lagging and missing replicas. */
     private final ReplicaRules replicaRules;
+    /** Remembers sentinels or cluster nodes, in case no configured address answers after this monitor restarts. */
     private final FallbackSeeds fallbackSeeds;
 
     private Topology topology = new Topology(0, List.of());
@@ -111,7 +121,7 @@ public final class DeploymentMonitor {
         this.fallbackSeeds = new FallbackSeeds(observation.watcher(), stored.seeds(), clock.millis());
     }
 
-    /** Runs on the thread of the topology. */
+    /** Records the offset from one poll of a node. Runs on the topology watcher's thread. */
     private void onNodeReport(NodeReport report) {
         long nowMillis = clock.millis();
         ReplicationInfo info = report.info();
@@ -150,6 +160,7 @@ public final class DeploymentMonitor {
                             shard.name(),
                             first -> new FailoverDetector(history, this::offsetLogOf, freezeDetectionMillis))
                     .update(shard, nowMillis);
+            // isAsked() is false until a node's first poll has completed.
             List<NodeState> nodes = shard.nodes()
                     .filter(Node::isAsked)
                     .map(node -> {
@@ -206,6 +217,8 @@ public final class DeploymentMonitor {
         }
         lastReplicationId = info.position().history();
         Set<NodeAddress> members = shard.nodes().map(Node::address).collect(Collectors.toSet());
+        // Proceed only if the topology has every replica that the primary lists. known() returns a node's canonical
+        // address.
         boolean listsAll = info.replicas().stream()
                 .allMatch(each -> members.contains(observation.watcher().known(each.address())));
         if (listsAll) {
@@ -303,6 +316,8 @@ public final class DeploymentMonitor {
         String state = hidden.isPresent() ? NodeState.HIDDEN : stateOf(shard, node);
         History.Span before = history.recordState(shard.name(), address, state, nowMillis);
         boolean stateUnchanged = before.state().equals(state);
+        // Record one NO_ANSWER event once a node has been unreachable long enough, unless it already was before this
+        // monitor restarted. Record an ANSWERS event when a replica is reachable again.
         if (state.equals(NodeState.NO_ANSWER)) {
             if (stateUnchanged
                     && nowMillis - before.from() >= FailoverDetector.MIN_OUTAGE_MILLIS
@@ -380,6 +395,7 @@ public final class DeploymentMonitor {
         for (FailoverDetector detector : failoverDetectors.values()) {
             NodeAddress primary = detector.checkFirstWrite(nowMillis);
             if (primary != null) {
+                // suspect() triggers an immediate poll; the text is for the log.
                 observation.watcher().suspect(primary, "its first write ends an outage");
                 waiting = true;
             }

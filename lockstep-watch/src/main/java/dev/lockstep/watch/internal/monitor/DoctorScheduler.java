@@ -51,7 +51,9 @@ public final class DoctorScheduler {
     private static final long OVERDUE_MILLIS = 60_000;
 
     private final DeploymentMonitor monitor;
+    /** The connections to the deployment, which poll its topology and run the checks. */
     private final Observation observation;
+
     private final Executor executor;
     private final Clock clock;
     private final Runnable onFindingsChanged;
@@ -91,6 +93,7 @@ public final class DoctorScheduler {
             Runnable onFindingsChanged) {
         this.monitor = monitor;
         this.observation = monitor.observation;
+        // Restore the state and configuration findings that were saved before a restart.
         this.stateIssues = stored.present();
         this.configIssues = stored.setUp();
         this.issues = Issue.union(stateIssues, configIssues);
@@ -106,6 +109,7 @@ public final class DoctorScheduler {
      * @param totalServers the number of servers in all monitored deployments
      */
     public void poll(int totalServers, long nowMillis) {
+        // Unlike current(), seen() lists the polled nodes even before a primary is verified.
         Topology topology = observation.watcher().seen();
         millisSinceSuccess.addAndGet(
                 Math.min(Math.abs(nowMillis - lastPollMillis), 2 * DeploymentMonitor.INTERVAL.toMillis()));
@@ -130,6 +134,7 @@ public final class DoctorScheduler {
         }
     }
 
+    /** A value that changes with the topology, with a primary's acceptance of writes, or with a sentinel's view. */
     private List<Object> fingerprint() {
         return List.of(
                 observation.watcher().seen().version(),
@@ -141,6 +146,7 @@ public final class DoctorScheduler {
 
     private void examine(boolean includeConfig) {
         try {
+            // Checks the state twice, one second apart, and keeps only the findings that both checks show.
             Snapshot snapshot = observation.settledSnapshot();
             List<Issue> before = stateIssues;
             stateNotChecked = snapshot.notChecked();
@@ -189,11 +195,12 @@ public final class DoctorScheduler {
                 .anyMatch(shard -> shard.primary() != null && shard.primary().reachable());
     }
 
+    /** Creates the merger that keeps earlier findings that could not be rechecked, for example because their server is unreachable. */
     private FindingRetention retention(Topology topology, List<SentinelView> sentinels) {
         return new FindingRetention(topology, sentinels, monitor.history.data.shardCount(), monitor.knownReplicas());
     }
 
-    /** A finding if the examinations fail or hang, since the findings are old then. */
+    /** Returns a warning if examinations have been failing or hanging, since all other findings are then out of date. */
     Optional<Finding> overdueFinding() {
         return millisSinceSuccess.get() < intervalMillis + OVERDUE_MILLIS
                 ? Optional.empty()

@@ -16,14 +16,18 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Detects failovers and outages by comparing one shard's successive states, and records them as events, with their duration and the lost
- * bytes. A position's "history" is its replication ID.
+ * bytes. A change of primary is a switchover if the former primary stayed reachable at its own address, and otherwise a failover. A
+ * failover's outage lasts from the former primary's last write to the new primary's first.
+ *
+ * <p>In a node's replication info, {@code history()} is the replication ID, {@code parentHistory()} the previous ID, and
+ * {@code parentCut()} the last offset that the two share.
  */
 final class FailoverDetector {
 
     /** Shorter interruptions are ignored: a sentinel closes the connections of a node whose role it changes. */
     static final long MIN_OUTAGE_MILLIS = 1_000;
 
-    /** If nobody writes to the new primary for so long, the outage counts until its promotion. */
+    /** If the new primary gets no write for this long, the outage is taken to have ended at its promotion. */
     private static final long FIRST_WRITE_TIMEOUT_MILLIS = 10_000;
 
     private static final String UNKNOWN_RUN_ID = "";
@@ -32,7 +36,9 @@ final class FailoverDetector {
     private record PendingFailover(Event event, NodeAddress primary, long lastWriteMillis) {}
 
     private final History eventLog;
+    /** Returns a node's timestamped samples of its replication offset. */
     private final Function<NodeAddress, OffsetLog> offsetLogs;
+
     private final long freezeDetectionMillis;
 
     private @Nullable Node primary;
@@ -51,7 +57,11 @@ final class FailoverDetector {
 
     private @Nullable PendingFailover pendingFailover;
 
-    /** @param freezeDetectionMillis how long after its last answer the watcher notices that a node is frozen */
+    /**
+     * Creates a detector for one shard.
+     *
+     * @param freezeDetectionMillis a failure that is noticed at least this long after the last reply counts as a freeze rather than a crash
+     */
     FailoverDetector(History eventLog, Function<NodeAddress, OffsetLog> offsetLogs, long freezeDetectionMillis) {
         this.eventLog = eventLog;
         this.offsetLogs = offsetLogs;
@@ -88,6 +98,7 @@ final class FailoverDetector {
         if (info == null || !primaryLog.replicationId().equals(info.position().history())) {
             replicaRunIds.clear();
         }
+        // Remember the replicas that have been polled (isAsked) and that the primary reports as in sync (hasInStep).
         shard.replicas().stream()
                 .filter(replica -> replica.isAsked() && shard.hasInStep(replica))
                 .forEach(replica -> replicaRunIds.add(Objects.requireNonNullElse(replica.runId(), UNKNOWN_RUN_ID)));
@@ -128,6 +139,7 @@ final class FailoverDetector {
                 ? unreachableSinceMillis != null
                         && !primaryLog.replicationId().equals(info.position().history())
                 : !current.runId().equals(before.runId());
+        // The primary has restarted with a replication ID that does not continue the old one.
         if (restarted && !primaryLog.replicationId().equals(info.parentHistory())) {
             eventLog.add(Event.of(nowMillis, Event.NEW_HISTORY, shard, address));
         }
@@ -165,6 +177,7 @@ final class FailoverDetector {
 
     /** Records that the address moved to a successor while the former primary was reachable. The outage and the lost bytes are unknown. */
     private void recordAddressMove(String shard, NodeAddress address, ReplicationInfo info, long nowMillis) {
+        // Writes before this moment have reached the successor.
         Long keptUntilMillis = primaryLog.lastMillisAtOrBelow(info.parentCut());
         eventLog.add(new Event(
                 Instant.ofEpochMilli(nowMillis),
@@ -205,6 +218,7 @@ final class FailoverDetector {
         }
         // The last offset that the successor shares with the former primary; -1 if it does not descend from it.
         long forkOffset = primaryLog.replicationId().equals(info.parentHistory()) ? info.parentCut() : -1;
+        // Writes before this moment have reached the successor.
         Long keptUntilMillis = primaryLog.lastMillisAtOrBelow(forkOffset);
         // A former primary that is still up also streams the sentinels' hello messages, which would count as a loss.
         long lostBytes = forkOffset < 0 || unreachableSinceMillis == null ? 0 : primaryLog.offset() - forkOffset;
@@ -243,7 +257,10 @@ final class FailoverDetector {
         return pendingFailover != null && pendingFailover.event.equals(event);
     }
 
-    /** Ends the outage of a failover at the first write. Returns the primary to ask again soon, or null if none is awaited. */
+    /**
+     * Corrects the pending failover's outage duration once the new primary has accepted a write. Returns that primary while it should still
+     * be polled for the write; otherwise null.
+     */
     @Nullable
     NodeAddress checkFirstWrite(long nowMillis) {
         PendingFailover pending = pendingFailover;

@@ -31,8 +31,10 @@ final class FindingRetention {
     private final Map<String, Shard> shardByAddress = new HashMap<>();
 
     /**
+     * Captures which servers are reachable at one health check.
+     *
      * @param knownShardCount how many shards the deployment had when a server last replied
-     * @param knownReplicas those missing from the topology count as unreachable
+     * @param knownReplicas the addresses of previously seen replicas; any that the topology lacks counts as unreachable
      */
     FindingRetention(
             Topology topology, List<SentinelView> sentinels, long knownShardCount, List<String> knownReplicas) {
@@ -57,8 +59,10 @@ final class FindingRetention {
     }
 
     /**
-     * The same for findings about the current state. After its own restart, the monitor does not know which unreachable server was the
-     * primary. So the old finding about an outage is kept, and the new one, which would raise a second alarm, is dropped.
+     * The new findings about the current state, plus the previous ones that could not be rechecked.
+     *
+     * <p>If this monitor restarts during an outage, it no longer knows which unreachable server was the primary, and describes the same
+     * outage differently. The old finding is then kept, and the new finding is dropped, to avoid a second alarm.
      */
     List<Finding> mergeStateFindings(List<Issue> previous, List<Finding> found, List<NotChecked> notChecked) {
         List<Issue> kept = previous.stream()
@@ -124,6 +128,7 @@ final class FindingRetention {
         return notChecked.stream().anyMatch(rule -> isAbout(old, rule.code(), rule.where()));
     }
 
+    /** Appends the kept findings that were not found again, each with the current name of its server's shard. */
     private List<Finding> merge(List<Finding> found, Stream<Issue> kept) {
         Stream<Finding> retained = kept.filter(
                         old -> found.stream().noneMatch(finding -> isAbout(old, finding.code(), finding.where())))

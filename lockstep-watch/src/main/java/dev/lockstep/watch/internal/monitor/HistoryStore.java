@@ -33,13 +33,14 @@ public final class HistoryStore implements AutoCloseable {
     private static final int MAX_FILE_PREFIX_LENGTH = 40;
 
     /**
-     * The content of a file. It includes the active findings, so that a restart does not repeat their alarms.
+     * The content of a file. It includes the active findings (detected problems), so that a restart does not repeat their alarms.
      *
-     * @param present the doctor's findings about the current state
-     * @param setUp the doctor's findings about the configuration
+     * @param present the health checks' findings about the current state
+     * @param setUp the health checks' findings about the configuration
      * @param own the findings that need observation over time, such as lag
-     * @param accepted the identities of the findings that the user has silenced
+     * @param accepted the identities (code, severity and location) of the findings that the user has silenced
      * @param replicas the known replicas of a standalone primary
+     * @param seeds the known sentinels or cluster nodes, for use if no configured address answers after a restart
      */
     public record Stored(
             int format,

@@ -31,7 +31,11 @@ final class OffsetLog {
     private long primarySinceMillis;
     private @Nullable Long firstWriteAtMillis;
 
-    /** @param changesNow the node's {@code rdb_changes_since_last_save}; -1 if it was not fetched */
+    /**
+     * Records the result of one poll. A new replication ID ({@code position.history()}) discards the earlier samples.
+     *
+     * @param changesNow the node's {@code rdb_changes_since_last_save}, whose increase reveals a write; -1 if it was not fetched
+     */
     synchronized void addSample(Role roleNow, Position position, long changesNow, long sentAtMillis, long nowMillis) {
         if (!position.history().equals(replicationId)) {
             if (role == Role.PRIMARY && roleNow == Role.PRIMARY) { // the address may lead to a successor now
@@ -109,7 +113,10 @@ final class OffsetLog {
         return firstWriteAtMillis;
     }
 
-    /** A lower bound on the lag of a replica that reported this offset at this time: for how long this primary had been beyond it. */
+    /**
+     * A lower bound on a replica's lag, computed on its primary's log. For example, if the replica reports offset 100 at second 10, and the
+     * primary was first seen beyond 100 at second 7, the lag is at least 3 seconds.
+     */
     synchronized long lagMillisOf(long offset, long atMillis) {
         long lagMillis = 0;
         for (int i = samples.size() - 1; i >= 0 && samples.get(i).offset > offset; i--) {

@@ -140,6 +140,7 @@ public final class WatchMeters {
         gauge("backup.size.bytes", tags, backup.bytes());
         BackupReport.Upload upload = backup.upload();
         if (upload != null) {
+            // If nothing restorable has been uploaded yet, measure the age from when the upload was configured.
             Instant restorableUntil = Objects.requireNonNullElse(upload.reaches(), upload.since());
             seconds(
                     "backup.upload.age.seconds",
@@ -165,6 +166,7 @@ public final class WatchMeters {
 
     private void addFindings(Tags tags, List<Issue> issues, List<WatchState.Accepted> accepted, boolean examined) {
         int worst = Issue.worstRank(issues);
+        // Do not report "healthy" before the first check has run.
         gauge("health", tags, examined || worst > 0 ? (Integer) worst : null);
         issues.forEach(issue -> flag("finding", issueTags(tags, issue), true));
         accepted.forEach(each -> flag("finding.accepted", issueTags(tags, each.finding()), true));

@@ -116,8 +116,8 @@ public final class WebServer implements AutoCloseable {
             return HttpReply.text(403, "Ask for localhost or 127.0.0.1. To use another name, start with --token-file.");
         }
         if (!PROBE_PATHS.contains(path) && !access.isAuthorized(request.getFirst("Authorization"))) {
-            // No challenge for an open page whose token has changed: it shows its own message, and the browser's login
-            // dialog would reappear with each request.
+            // Omit the challenge if the web page's script sent an outdated token. The page shows its own message, and
+            // the browser's login dialog would reappear with each request.
             if (!request.containsKey("X-Requested-With") || !request.containsKey("Authorization")) {
                 exchange.getResponseHeaders().set("WWW-Authenticate", "Basic realm=\"Lockstep\"");
             }
