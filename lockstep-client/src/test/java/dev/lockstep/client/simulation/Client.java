@@ -8,6 +8,7 @@ import dev.lockstep.client.OnUncovered;
 import dev.lockstep.client.Rollback;
 import dev.lockstep.client.Session;
 import dev.lockstep.client.SimulatedLockstep;
+import dev.lockstep.client.internal.route.Readiness;
 import dev.lockstep.client.internal.runtime.Connection;
 import dev.lockstep.client.internal.runtime.Environment;
 import dev.lockstep.client.internal.runtime.Limits;
@@ -175,7 +176,7 @@ final class Client {
     }
 
     boolean isConnected() {
-        return lockstep.routes().waitReason() == null;
+        return Readiness.waitReason(lockstep.routes()) == null;
     }
 
     private void follow(Topology topology) {
