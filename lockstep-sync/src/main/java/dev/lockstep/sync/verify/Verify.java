@@ -25,7 +25,7 @@ import java.util.function.Consumer;
  * }</pre>
  *
  * <p>Both sides may be written to meanwhile, so a key that differs is read again. It is reported as different once neither side has changed
- * for a fifth of the {@code patience} timeout, which is 2 s by default. The target must not lag by more than that. A key that keeps
+ * for a fifth of the {@code patience} timeout: by default, 2 of 10 s. The target must not lag by more than that. A key that keeps
  * changing for the whole timeout is reported as unsettled.
  *
  * <p>It ignores the keys that begin with {@code lockstep:ck:}, in which a copy stores its progress, and a server's internals: encodings,
