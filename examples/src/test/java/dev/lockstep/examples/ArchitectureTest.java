@@ -57,7 +57,7 @@ class ArchitectureTest {
             "watch",
             "Watch Http",
             "topology nearcache sync drill doctor cli local",
-            "TopologyWatcher ClientExecution CopyExecution DatabaseExecution CacheProgram Sync CutOverOrder VerifyRun TopologyTracker Observation ServerInspector Deadline BytePump NodeProxy"
+            "TopologyWatcher ClientExecution CopyExecution DatabaseExecution CacheProgram Sync CutOverOrder VerifyRun Observation ServerInspector Deadline BytePump NodeProxy"
                     + " ClientProgram Certificates PeriodicComparison WatcherLoop TopologyMonitor LoadReporter LoadRun ServerLinkOpener LoadProgress Backup BackupAgeOption VerifyCommand RestorePointArgument AcceptOption");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
