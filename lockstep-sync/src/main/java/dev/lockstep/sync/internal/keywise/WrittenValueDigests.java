@@ -20,6 +20,9 @@ final class WrittenValueDigests {
     private static final long LENGTH_MASK = 0xffff;
     private static final long LARGE_BIT = LENGTH_MASK + 1;
 
+    /** Never compared as a time, since it is within the tolerance of -1, which means no expiry. */
+    private static final long UNKNOWN_EXPIRY = 0;
+
     /** What was last written for a key. */
     enum LastWritten {
         NOTHING,
@@ -75,7 +78,8 @@ final class WrittenValueDigests {
             size++;
         } else if (table[index + 1] != valueHash) {
             change = ((table[index + 1] ^ valueHash) & LENGTH_MASK) == 0 ? Change.BYTES : Change.LENGTH;
-        } else if (Math.abs(table[index + 2] - expireAtMillis) > toleranceMillis) {
+        } else if (table[index + 2] == UNKNOWN_EXPIRY
+                || Math.abs(table[index + 2] - expireAtMillis) > toleranceMillis) {
             change = Change.EXPIRY;
         } else {
             return Change.NONE;
@@ -86,9 +90,9 @@ final class WrittenValueDigests {
         return change;
     }
 
-    /** Resets the stored expiry time, so that the next {@link #put} with an expiry time reports a change. */
+    /** Resets the stored expiry time, so that the next {@link #put} reports a change. */
     void forgetExpiry(DatabaseKey key) {
-        table[find(hashOf(key, null)) + 2] = 0;
+        table[find(hashOf(key, null)) + 2] = UNKNOWN_EXPIRY;
     }
 
     LastWritten lastWritten(DatabaseKey key) {

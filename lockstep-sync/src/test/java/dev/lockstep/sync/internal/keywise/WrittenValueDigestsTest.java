@@ -49,4 +49,14 @@ class WrittenValueDigestsTest {
         assertThat(digests.put(key(1), ascii("a"), -1, 0)).isEqualTo(Change.NONE);
         assertThat(digests.put(key(1_999), ascii("a"), -1, 0)).isEqualTo(Change.UNKNOWN);
     }
+
+    @Test
+    void aKeyThatBecomesPersistentAfterItsExpiryWasForgottenIsWritten() {
+        WrittenValueDigests digests = new WrittenValueDigests(0, new SipHash(1, 2));
+        digests.put(key(0), ascii("a"), 1_000, 2);
+        digests.forgetExpiry(key(0));
+
+        assertThat(digests.put(key(0), ascii("a"), -1, 2)).isEqualTo(Change.EXPIRY);
+        assertThat(digests.put(key(0), ascii("a"), -1, 2)).isEqualTo(Change.NONE);
+    }
 }
