@@ -2,6 +2,7 @@ package dev.lockstep.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import java.io.IOException;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
@@ -30,6 +31,7 @@ class DocumentedJsonTest {
         }
         return type instanceof Class<?> record && record.isRecord()
                 ? Arrays.stream(record.getRecordComponents())
+                        .filter(field -> !field.getAccessor().isAnnotationPresent(JsonIgnore.class))
                         .flatMap(field -> Stream.concat(Stream.of(field.getName()), fields(field.getGenericType())))
                 : Stream.of();
     }
