@@ -71,8 +71,9 @@ class DrillIT {
 
     @Test
     void behindAnAddressWithoutAHistoryOnlyTheClientThatHasSaidSoMayLoseWritesSilently() throws Exception {
+        // Long enough for two faults: at the first, after 2 s, a cold client on a busy machine hardly writes.
         DrillSettings settings =
-                settings(ENDPOINT, 2, 13, FaultKind.LOSE_WRITES).withEndpoint(new DrillEndpoint("azure"));
+                settings(ENDPOINT, 2, 20, FaultKind.LOSE_WRITES).withEndpoint(new DrillEndpoint("azure"));
 
         DrillResult result = new Drill(settings).run();
 
@@ -80,7 +81,7 @@ class DrillIT {
         assertThat(result.verdict().kind()).as(VerdictTable.text(result)).isEqualTo(Verdict.Kind.VALID);
         assertThat(result.failovers()).isPositive();
         assertThat(lockstep.notJudged()).containsKey(Promise.LOSSES_REPORTED).doesNotContainKey(Promise.NO_LATE_WRITE);
-        assertThat(lockstep.figures().lost()).isPositive();
+        assertThat(lockstep.figures().lost()).as(VerdictTable.text(result)).isPositive();
         assertThat(ClientTable.violationCount(result.clients().get(1), Anomaly.LOSS_NOT_REPORTED))
                 .isPositive();
     }

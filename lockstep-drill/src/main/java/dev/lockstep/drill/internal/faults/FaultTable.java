@@ -138,7 +138,6 @@ public final class FaultTable {
     private static final int MAX_PROMOTION_POLLS = 1_500;
     private static final long LOSS_WINDOW_NANOS = 300_000_000;
 
-    private static final int LOSS_STEPS = 30;
     private static final int MAX_SWITCHOVER_ATTEMPTS = 40;
     private static final long SWITCHOVER_RETRY_DELAY_NANOS = 500_000_000;
 
@@ -337,10 +336,7 @@ public final class FaultTable {
     private static Runnable loseWrites(FaultRun run) {
         run.inBackground(() -> {
             linksToReplicas(run).forEach(Link::cut);
-            // Sleep in short steps. A single sleep could pass entirely within a JVM pause, in which no client writes.
-            for (int step = 0; step < LOSS_STEPS; step++) {
-                LockSupport.parkNanos(LOSS_WINDOW_NANOS / LOSS_STEPS);
-            }
+            LockSupport.parkNanos(LOSS_WINDOW_NANOS);
             run.server().kill();
         });
         return () -> {
