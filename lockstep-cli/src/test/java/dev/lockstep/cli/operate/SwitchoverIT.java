@@ -114,7 +114,8 @@ class SwitchoverIT {
             LocalServer target = redis.replicas().get(0);
             try (Child child = Child.start(temp, Map.of(), "switchover", "--to", at(target), redis.uri())) {
                 await().atMost(Duration.ofSeconds(30))
-                        .until(() -> child.err().contains("Waiting until every sentinel has seen the priorities"));
+                        .untilAsserted(() -> assertThat(child.err())
+                                .contains("Waiting until every sentinel has seen the priorities"));
                 assertThat(target.command("CONFIG", "GET", "replica-priority").toString())
                         .contains("99");
                 assertThat(child.end("INT")).isEqualTo(130);
