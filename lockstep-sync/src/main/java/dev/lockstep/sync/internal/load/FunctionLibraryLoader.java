@@ -168,7 +168,7 @@ final class FunctionLibraryLoader {
             if (node.callOrError(restoreCommand(codes, "APPEND")) instanceof Reply.Failure failure
                     && !failure.text().contains(INVALID_LIBRARY_ERROR)) {
                 if (!failure.isTransient()) {
-                    return node + " answered: " + TargetPermissionProbe.withoutArguments(failure);
+                    return node + " answered: " + failure.text();
                 }
                 warn("The function libraries could not be tried: " + node + " answered: " + failure.text());
             }

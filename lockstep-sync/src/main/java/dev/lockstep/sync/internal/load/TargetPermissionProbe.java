@@ -45,11 +45,6 @@ final class TargetPermissionProbe {
         }
     }
 
-    /** The error for an unknown command echoes its first arguments, which may be secret. */
-    static String withoutArguments(Reply.Failure failure) {
-        return failure.text().replaceFirst("(?s),? with args beginning with.*", "");
-    }
-
     /**
      * Adds a command that the load will send to this node. Commands are probed in batches, so a refusal is thrown by this call or a later
      * one.
@@ -101,7 +96,7 @@ final class TargetPermissionProbe {
                 if (!(reply instanceof Reply.Failure)) {
                     reply = separate.connection().callOrError("EXEC");
                 }
-                transactionRefusal = reply instanceof Reply.Failure failure ? withoutArguments(failure) : null;
+                transactionRefusal = reply instanceof Reply.Failure failure ? failure.text() : null;
             }
             user = transactionRefusal == null
                     ? null
@@ -181,7 +176,7 @@ final class TargetPermissionProbe {
                 String text = replies.isEmpty()
                         ? ""
                         : replies.get(i) instanceof Reply.Failure failure
-                                ? withoutArguments(failure)
+                                ? failure.text()
                                 : String.valueOf(replies.get(i).string());
                 refusals.add(REFUSAL.matcher(text).find() ? text : null);
             }

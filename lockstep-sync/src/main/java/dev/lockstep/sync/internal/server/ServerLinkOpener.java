@@ -145,9 +145,7 @@ public final class ServerLinkOpener {
         String password = String.valueOf(credentials.getPassword());
         Consumer<Reply> authenticated = reply -> {
             if (reply instanceof Reply.Failure failure) {
-                // A server that does not know AUTH echoes its arguments.
-                String error = failure.text().replaceFirst("(?s),? with args beginning with.*", "");
-                attempt.failAndClose(link, "it refuses user '" + user + "'", new Reply.Failure(error));
+                attempt.failAndClose(link, "it refuses user '" + user + "'", failure);
             } else {
                 setName(link, name, attempt);
             }
