@@ -107,7 +107,7 @@ final class CopyStartup {
     }
 
     /**
-     * Decides whether to resume from the stored progress or start anew, and returns the record to start from. For a new copy, first checks
+     * Returns the record to start from: the stored one if the copy can resume, or else a new one. Before a new copy, this method checks
      * that the user's key mapping does not turn two source keys into one.
      */
     private CopyRecord prepare(CopyContext context, CopyRecord existing) throws InterruptedException {

@@ -22,7 +22,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Prepares a target at the start of a copy. From the record that an earlier copy stored there, it decides whether to resume or start anew,
+ * Prepares a target at the start of a copy. This class reads the record of any earlier copy, decides whether the copy can resume,
  * and applies the {@code --existing} policy. It refuses a target with a cut-over mark, which says that the application now owns the data.
  * Confined to one thread.
  *

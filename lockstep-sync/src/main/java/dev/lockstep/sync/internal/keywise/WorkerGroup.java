@@ -156,7 +156,7 @@ final class WorkerGroup {
 
     /**
      * Records that one worker has copied every write made before a caller's catch-up request, and completes the request once all workers
-     * have. The count starts anew in each session, since the target may lose data between sessions.
+     * have. Each session counts from zero, since the target may lose data between sessions.
      */
     void onWorkerCaughtUp(CompletableFuture<Void> request) {
         boolean allCaughtUp;

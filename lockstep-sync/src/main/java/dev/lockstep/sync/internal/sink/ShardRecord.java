@@ -209,8 +209,8 @@ public record ShardRecord(
     }
 
     /**
-     * The stored form. Four of its names differ from the components: {@code generation} is copyId, {@code history} is replicationId,
-     * {@code mark} is snapshotPosition, and {@code mends} is repairs.
+     * Returns the text that is stored in the target. It writes {@code copyId} as "generation", {@code replicationId} as "history",
+     * {@code snapshotPosition} as "mark", and {@code repairs} as "mends".
      */
     @Override
     public String toString() {
