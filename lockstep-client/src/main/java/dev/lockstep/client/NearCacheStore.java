@@ -17,14 +17,14 @@ final class NearCacheStore<V> {
      * change. */
 
     private final ConcurrentMap<Object, Tracked<V>> entries;
-    private final AtomicLong reportSequence;
+    private final AtomicLong heartbeatSequence;
     final LongAdder invalidations = new LongAdder();
     final LongAdder leaseExpirations = new LongAdder();
 
-    /** @param reportSequence numbers the reports of all primaries, on all connections */
-    NearCacheStore(ConcurrentMap<Object, Tracked<V>> entries, AtomicLong reportSequence) {
+    /** @param heartbeatSequence numbers the reports of all primaries, on all connections */
+    NearCacheStore(ConcurrentMap<Object, Tracked<V>> entries, AtomicLong heartbeatSequence) {
         this.entries = entries;
-        this.reportSequence = reportSequence;
+        this.heartbeatSequence = heartbeatSequence;
     }
 
     /**
@@ -36,7 +36,7 @@ final class NearCacheStore<V> {
     Tracked<V> getIfValid(Object key, long nowNanos, @Nullable SessionFloors session) {
         // Read the sequence number before the lookup. A report that arrives later must not validate the entry, since
         // an invalidation may have removed the entry between the lookup and that report.
-        long sequence = reportSequence.get();
+        long sequence = heartbeatSequence.get();
         Tracked<V> entry = entries.get(key);
         if (entry == null) {
             return null;

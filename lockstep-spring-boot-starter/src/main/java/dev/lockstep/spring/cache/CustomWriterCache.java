@@ -23,7 +23,7 @@ final class CustomWriterCache extends LockstepCache {
     /** Tracks unreachable shards. Reads of their keys count as misses, and changed keys are deleted once the shard is back. */
     private final OutageTracker outages;
     /** Called for each untracked call, to warn that the configured features do not apply. */
-    private final Runnable onBypass;
+    private final Runnable warnUntracked;
     /** Whether a database cache (lockstep-readthrough) has the same name, and may store entries in its own format at these keys. */
     private final boolean hasDatabaseCache;
 
@@ -35,13 +35,13 @@ final class CustomWriterCache extends LockstepCache {
             Context context,
             @Nullable NearValues near,
             boolean hasDatabaseCache,
-            Runnable onBypass) {
+            Runnable warnUntracked) {
         super(original.getName(), original.getCacheConfiguration(), context, near, hasDatabaseCache);
         this.original = original;
         this.hasDatabaseCache = hasDatabaseCache;
         this.probe = new WriterProbe(context.writer(), context.factory(), original.getName());
         this.outages = context.outages();
-        this.onBypass = onBypass;
+        this.warnUntracked = warnUntracked;
     }
 
     private boolean isUntracked(Object key) {
@@ -49,7 +49,7 @@ final class CustomWriterCache extends LockstepCache {
         if (!needsServer && Arrays.equals(probe.redisKey(redisKey), redisKey)) {
             return false;
         }
-        onBypass.run();
+        warnUntracked.run();
         return true;
     }
 
@@ -110,7 +110,9 @@ final class CustomWriterCache extends LockstepCache {
         if (hasDatabaseCache && !isUntracked(key)) {
             return super.retrieve(key);
         }
-        return outages.checkBypass(redisKeyOf(key)) ? CompletableFuture.completedFuture(null) : original.retrieve(key);
+        return outages.tryBypassRead(redisKeyOf(key))
+                ? CompletableFuture.completedFuture(null)
+                : original.retrieve(key);
     }
 
     @Override
@@ -118,7 +120,7 @@ final class CustomWriterCache extends LockstepCache {
         if (hasDatabaseCache && !isUntracked(key)) {
             return super.retrieve(key, loader);
         }
-        return outages.checkBypass(redisKeyOf(key)) ? loader.get() : original.retrieve(key, loader);
+        return outages.tryBypassRead(redisKeyOf(key)) ? loader.get() : original.retrieve(key, loader);
     }
 
     @Override

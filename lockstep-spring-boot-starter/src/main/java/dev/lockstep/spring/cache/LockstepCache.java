@@ -194,7 +194,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         if (nearHit != null) {
             return CompletableFuture.completedFuture(toValueWrapper(countAndDecode(redisKey, nearHit.value())));
         }
-        if (outages.checkBypass(redisKey)) {
+        if (outages.tryBypassRead(redisKey)) {
             return CompletableFuture.completedFuture(null);
         }
         return outages.readAsync(redisKey, readFromRedisAsync(key, redisKey, session));

@@ -87,7 +87,7 @@ final class OutageTracker implements AutoCloseable {
     }
 
     /** Whether a read of this key must bypass Redis now; counts the read if so. */
-    boolean checkBypass(byte[] key) {
+    boolean tryBypassRead(byte[] key) {
         Outage outage = outageOf(key);
         if ((outage == null || replicasMayAnswer(outage, key)) && !pendingClears.coversKey(key)) {
             return false;
@@ -174,7 +174,7 @@ final class OutageTracker implements AutoCloseable {
         if (readTimeout == null) {
             return redisRead.get();
         }
-        if (checkBypass(key)) {
+        if (tryBypassRead(key)) {
             return null;
         }
         try {

@@ -103,7 +103,7 @@ final class ExternalTransactions implements AutoCloseable {
 
     private List<Connection> currentTransactions() {
         if (isRouterTransactionActive() && source.boundConnection() == null) {
-            enlistRouterConnection();
+            registerRoutedConnection();
         }
         // If the pool defaults to autocommit and Spring manages nothing here, any connection without autocommit is in
         // a transaction. Otherwise such a connection may be idle or suspended, so use only enlisted connections: those
@@ -118,7 +118,7 @@ final class ExternalTransactions implements AutoCloseable {
     }
 
     /** Registers the connection of the router's transaction, which may not have been requested or observed yet. */
-    private void enlistRouterConnection() {
+    private void registerRoutedConnection() {
         DataSource router = source.routes.thirdPartyRouter();
         if (router == null) {
             return;

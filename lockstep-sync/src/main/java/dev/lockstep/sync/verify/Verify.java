@@ -40,8 +40,8 @@ public final class Verify {
     private long maxKeysPerSecond;
     private int maxReportedKeys = 100;
     private Duration patience = Duration.ofSeconds(10);
-    private KeyMapping map = KeyMapping.NONE;
-    private boolean fieldExpiry = true;
+    private KeyMapping mapping = KeyMapping.NONE;
+    private boolean comparesFieldExpiry = true;
     private boolean isTargetShared;
     private List<SlotRange> slots = List.of(SlotRange.ALL);
     private VerifyListener listener = now -> {};
@@ -92,7 +92,7 @@ public final class Verify {
      * @throws IllegalArgumentException if a number is negative, the database is mapped already, or the deployments name databases
      */
     public Verify mapDatabase(int from, int to) {
-        return withMapping(map.withDatabase(from, to));
+        return withMapping(mapping.withDatabase(from, to));
     }
 
     /**
@@ -101,7 +101,7 @@ public final class Verify {
      * @throws IllegalArgumentException if it could give two keys the same name, or the deployments name databases
      */
     public Verify mapPrefix(String from, String to) {
-        return withMapping(map.withPrefix(from, to));
+        return withMapping(mapping.withPrefix(from, to));
     }
 
     /**
@@ -140,7 +140,7 @@ public final class Verify {
             throw new IllegalArgumentException("Keys are mapped, and the URIs name databases (" + source.database()
                     + " and " + target.database() + "); leave these out, and use --databases and --map-database");
         }
-        map = other;
+        mapping = other;
         return this;
     }
 
@@ -150,8 +150,8 @@ public final class Verify {
      *
      * @throws IllegalArgumentException if a value is not the name of a loss
      */
-    public Verify lose(String... words) {
-        fieldExpiry = !Arrays.stream(words).map(Loss::named).toList().contains(Loss.FIELD_EXPIRY);
+    public Verify lose(String... features) {
+        comparesFieldExpiry = !Arrays.stream(features).map(Loss::named).toList().contains(Loss.FIELD_EXPIRY);
         return this;
     }
 
@@ -245,8 +245,8 @@ public final class Verify {
                 maxKeysPerSecond,
                 maxReportedKeys,
                 patience,
-                map,
-                fieldExpiry,
+                mapping,
+                comparesFieldExpiry,
                 isTargetShared,
                 SlotRange.toSet(slots),
                 listener);

@@ -56,10 +56,10 @@ final class CallQueue {
 
     /** The thread that made the call which the drain is sending. That thread's next call must not overtake it. */
     @GuardedBy("this")
-    private @Nullable Thread lastDrainedThread;
+    private @Nullable Thread callerOfDrainedEntry;
 
     /** Written under the lock. False only while nothing waits and no call of a pipeline runs. */
-    private volatile boolean busy;
+    private volatile boolean fastPathDisabled;
 
     /** @param executor sends the calls that have waited, on a thread that no caller blocks */
     CallQueue(CommandLookup lookup, Executor executor) {
@@ -73,7 +73,11 @@ final class CallQueue {
         // Non-null if the command goes to all shards of a cluster, and these are not known yet.
         CompletableFuture<?> discovery = dispatcher.pendingDiscovery(command, request);
         // Fast path: nothing is queued, and the command needs no lookup and no ordering.
-        if (!busy && !pipelined && discovery == null && staticTraits.isKnown() && !staticTraits.blocks(request)) {
+        if (!fastPathDisabled
+                && !pipelined
+                && discovery == null
+                && staticTraits.isKnown()
+                && !staticTraits.blocks(request)) {
             dispatcher.dispatchOrFail(command, request, staticTraits);
             return;
         }
@@ -86,14 +90,14 @@ final class CallQueue {
             traits = traits.thenCombine(discovery, (known, done) -> known);
         }
         Entry entry = new Entry(dispatcher, command, request, traits, pipelined);
-        if (tryStart(entry)) {
+        if (tryAdmit(entry)) {
             entry.send();
             return;
         }
         entry.timeoutCall = dispatcher.startTimeout(entry.command, request, staticTraits);
         synchronized (this) {
             waiting.add(entry);
-            busy = true;
+            fastPathDisabled = true;
         }
         if (!traits.isDone()) {
             traits.thenRun(this::scheduleDrain);
@@ -123,12 +127,12 @@ final class CallQueue {
                 + " was not sent. Take another one from View.connection()");
     }
 
-    private synchronized boolean tryStart(Entry entry) {
-        boolean canStart = mayStart(entry) && ((waiting.isEmpty() && !draining) || mayOvertake(entry));
-        if (canStart) {
-            start(entry);
+    private synchronized boolean tryAdmit(Entry entry) {
+        boolean admitted = isLaneAvailable(entry) && ((waiting.isEmpty() && !draining) || mayOvertake(entry));
+        if (admitted) {
+            admit(entry);
         }
-        return canStart;
+        return admitted;
     }
 
     /** Lets other threads' replica reads pass, since a command lookup needs a primary, and so can last for a whole failover. */
@@ -136,14 +140,14 @@ final class CallQueue {
     private boolean mayOvertake(Entry entry) {
         return !entry.pipelined
                 && entry.isForReplicas()
-                && !(draining && entry.thread.equals(lastDrainedThread))
+                && !(draining && entry.thread.equals(callerOfDrainedEntry))
                 && waiting.stream()
-                        .noneMatch(other -> !other.ended && (other.pipelined || other.thread.equals(entry.thread)));
+                        .noneMatch(other -> !other.completed && (other.pipelined || other.thread.equals(entry.thread)));
     }
 
     /** Whether the entry's lane is known, and any pipelined calls in flight are in that same, non-blocking lane. */
     @GuardedBy("this")
-    private boolean mayStart(Entry entry) {
+    private boolean isLaneAvailable(Entry entry) {
         return entry.traits.isDone() && (pipelinedInFlight == 0 || (lane != Lane.BLOCKING && laneOf(entry) == lane));
     }
 
@@ -162,15 +166,15 @@ final class CallQueue {
     }
 
     @GuardedBy("this")
-    private void start(Entry entry) {
+    private void admit(Entry entry) {
         if (laneOf(entry) == Lane.BLOCKING) {
             blockingInFlight.add(entry);
         }
         if (entry.pipelined) {
             lane = laneOf(entry);
-            entry.inFlight = true;
+            entry.countedInPipeline = true;
             pipelinedInFlight++;
-            busy = true;
+            fastPathDisabled = true;
             if (lane == Lane.PRIMARY && entry.traits.join().isRead()) {
                 entry.dispatcher =
                         entry.dispatcher.withPolicy(entry.dispatcher.policy().withFreshness(Freshness.PRIMARY));
@@ -190,27 +194,27 @@ final class CallQueue {
     /** Drops completed entries from the head, and returns whether the next entry can start. */
     @GuardedBy("this")
     private boolean updateDraining() {
-        while (!waiting.isEmpty() && waiting.element().ended) {
+        while (!waiting.isEmpty() && waiting.element().completed) {
             waiting.remove();
         }
-        draining = !waiting.isEmpty() && mayStart(waiting.element());
-        busy = pipelinedInFlight > 0 || !waiting.isEmpty();
+        draining = !waiting.isEmpty() && isLaneAvailable(waiting.element());
+        fastPathDisabled = pipelinedInFlight > 0 || !waiting.isEmpty();
         return draining;
     }
 
     private void drain() {
-        for (Entry entry = startNext(); entry != null; entry = startNext()) {
+        for (Entry entry = admitNext(); entry != null; entry = admitNext()) {
             entry.send();
         }
     }
 
-    private synchronized @Nullable Entry startNext() {
+    private synchronized @Nullable Entry admitNext() {
         if (!updateDraining()) {
             return null;
         }
         Entry entry = waiting.remove();
-        lastDrainedThread = entry.thread;
-        start(entry);
+        callerOfDrainedEntry = entry.thread;
+        admit(entry);
         return entry;
     }
 
@@ -229,8 +233,8 @@ final class CallQueue {
         Call timeoutCall;
 
         // Under the lock of the queue.
-        boolean inFlight;
-        boolean ended;
+        boolean countedInPipeline;
+        boolean completed;
 
         Entry(
                 CallDispatcher dispatcher,
@@ -261,9 +265,9 @@ final class CallQueue {
 
         private void onCompleted() {
             synchronized (CallQueue.this) {
-                pipelinedInFlight -= inFlight ? 1 : 0;
-                inFlight = false;
-                ended = true;
+                pipelinedInFlight -= countedInPipeline ? 1 : 0;
+                countedInPipeline = false;
+                completed = true;
                 blockingInFlight.remove(this);
             }
             scheduleDrain();

@@ -266,7 +266,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
         // "open" is the transaction before this command. "enclosing" is the one that the command belongs to: new for
         // MULTI, and null for EXEC and DISCARD.
         Transaction open = currentTransaction();
-        Transaction enclosing = transactionOf(call);
+        Transaction enclosing = advanceTransaction(call);
         boolean queued = enclosing != null && command.getType() != CommandType.MULTI;
         if (queued) {
             Objects.requireNonNull(enclosing).calls.add(call);
@@ -367,7 +367,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
     }
 
     /** The transaction that the command belongs to. Must be called for each command, in order. */
-    private @Nullable Transaction transactionOf(Call call) {
+    private @Nullable Transaction advanceTransaction(Call call) {
         ProtocolKeyword type = call.command.getType();
         if (type == CommandType.MULTI && openTransaction == null) { // a nested MULTI fails, and the transaction goes on
             openTransaction = new Transaction(call);

@@ -35,7 +35,7 @@ final class LastPrimary {
     /** The handlers of the lost links, which hold those links' unresolved marks. */
     private final List<PrimaryLinkHandler> lostHandlers = new ArrayList<>();
 
-    private final List<PositionMark> executedMarks = new ArrayList<>();
+    private final List<PositionMark> dedicatedConnectionMarks = new ArrayList<>();
     private final List<PositionMark> nextPrimaryMarks = new ArrayList<>();
 
     synchronized boolean hasServerId(String other) {
@@ -63,7 +63,7 @@ final class LastPrimary {
 
     /** Remembers the mark of a command that the last primary executed on a dedicated connection while the main link was down. */
     synchronized PositionMark addExecutedMark(PositionMark mark) {
-        executedMarks.add(mark);
+        dedicatedConnectionMarks.add(mark);
         return mark;
     }
 
@@ -119,14 +119,14 @@ final class LastPrimary {
         boolean knownToDiffer = !sameProcess && (next.identity.runId() != null || next.initialReplicationInfo != null);
         Change change = new Change(
                 List.copyOf(lostHandlers),
-                List.copyOf(executedMarks),
+                List.copyOf(dedicatedConnectionMarks),
                 List.copyOf(nextPrimaryMarks),
                 knownToDiffer ? address : null,
                 sameProcess ? lastInfo : null,
                 finalPosition);
         finalPosition = null;
         lostHandlers.clear();
-        executedMarks.clear();
+        dedicatedConnectionMarks.clear();
         nextPrimaryMarks.clear();
         serverId = next.identity.serverId();
         address = next.address;
@@ -143,7 +143,7 @@ final class LastPrimary {
      */
     record Change(
             List<PrimaryLinkHandler> lostHandlers,
-            List<PositionMark> executedMarks,
+            List<PositionMark> dedicatedConnectionMarks,
             List<PositionMark> nextPrimaryMarks,
             @Nullable NodeAddress formerPrimary,
             @Nullable ReplicationInfo sameServerInfo,
@@ -184,7 +184,7 @@ final class LastPrimary {
             }
             // If another server is the primary now, the position of a command on a dedicated connection is unknown.
             // Otherwise use the next INFO, since the command may have run after the handshake.
-            for (PositionMark mark : executedMarks) {
+            for (PositionMark mark : dedicatedConnectionMarks) {
                 if (sameServerInfo == null && initialInfo != null) {
                     mark.resolve(null);
                 } else {

@@ -269,12 +269,12 @@ final class EarlyExpiryDetector {
     private void trackKeys(ReplicatedCommand command, RespCommand args, int database) {
         int[] keys = keyIndexes(command, args);
         boolean renews = setsExpiry(command, args) || command == ReplicatedCommand.PERSIST;
-        boolean moves = transfersExpiry(command);
-        boolean reads = moves
+        boolean passesExpiryOn = transfersExpiry(command);
+        boolean reads = passesExpiryOn
                 || command.crossSlotRule() == CrossSlotRule.COMPUTED
                 || command.crossSlotRule() == CrossSlotRule.TRANSFERRED;
         Set<Integer> replaced = replacedKeyIndexes(command, args, keys);
-        int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
+        int destinationDatabase = EffectDecision.destinationDatabaseOf(command, args);
         for (int i = 0; i < keys.length; i++) {
             int keyIndex = keys[i];
             boolean isInput = reads && (i == 0 || command.crossSlotRule() == CrossSlotRule.COMPUTED);
@@ -285,10 +285,10 @@ final class EarlyExpiryDetector {
                 // The keys that this command writes become suspect too.
                 suspectKeys.propagate(database, args);
             }
-            if (renews || moves) {
+            if (renews || passesExpiryOn) {
                 recordGrace(DatabaseKey.of(database, args.bytes(keyIndex)));
-                if (otherDatabase >= 0) {
-                    recordGrace(DatabaseKey.of(otherDatabase, args.bytes(keyIndex)));
+                if (destinationDatabase >= 0) {
+                    recordGrace(DatabaseKey.of(destinationDatabase, args.bytes(keyIndex)));
                 }
             }
         }

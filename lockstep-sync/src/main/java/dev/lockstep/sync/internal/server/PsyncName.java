@@ -60,7 +60,7 @@ public final class PsyncName {
     }
 
     /** Whether a replica has a name of its own, and its primary has none. */
-    public boolean isUnknownAtPrimary(NodeAddress replica, @Nullable Node primary) {
+    public boolean isConfiguredOnlyForReplica(NodeAddress replica, @Nullable Node primary) {
         return byNode.containsKey(replica) && primary != null && !byNode.containsKey(primary.address());
     }
 

@@ -89,10 +89,11 @@ public final class Canaries {
             if (text == null) {
                 throw new DivergenceException(DATA_LOST_MESSAGE);
             }
-            // earliestWith() takes the lower progress of the two. It throws if replaying the stream cannot close the
+            // resumePointGiven() takes the lower progress of the two. It throws if replaying the stream cannot close
+            // the
             // gap.
             earliest = ShardRecord.parse(record.shardNumber(), text, primaries.metadataKeys())
-                    .earliestWith(earliest);
+                    .resumePointGiven(earliest);
         }
         return earliest;
     }

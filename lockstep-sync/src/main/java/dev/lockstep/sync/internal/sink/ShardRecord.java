@@ -136,7 +136,7 @@ public record ShardRecord(
      * @throws DivergenceException if replaying the stream cannot restore the lost data, because a full copy, a repair or a slot move came
      *     in between
      */
-    ShardRecord earliestWith(ShardRecord latest) {
+    ShardRecord resumePointGiven(ShardRecord latest) {
         boolean isOlder = offset < latest.offset;
         if (copyId != latest.copyId || repairs < latest.repairs || (isOlder && !slots.equals(latest.slots))) {
             throw new DivergenceException(

@@ -214,7 +214,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
             return false;
         }
         // The primary is no alternative if the renamed PSYNC command is configured only for this replica.
-        if (settings.psyncName().isUnknownAtPrimary(node, primary)) {
+        if (settings.psyncName().isConfiguredOnlyForReplica(node, primary)) {
             LOG.warn(
                     "The snapshot of {} may differ from its primary's keys, because {}. Check with lockstep verify",
                     node,

@@ -79,7 +79,7 @@ public final class PsyncSourceFactory {
             public void avoid(NodeAddress node) {
                 // Keep using this replica if a renamed PSYNC is configured for it but not for its primary, which might
                 // refuse the command.
-                if (!settings.psyncName().isUnknownAtPrimary(node, primary())) {
+                if (!settings.psyncName().isConfiguredOnlyForReplica(node, primary())) {
                     avoided.add(node);
                 }
             }

@@ -51,19 +51,19 @@ class ShardRecordTest {
     void theEarlierOfTwoRecordsSaysFromWhereOnToGoOn() {
         ShardRecord latest = RECORD.withPhase(ShardRecord.Phase.LIVE).withSnapshotPosition(0);
         ShardRecord earlier = latest.withPosition("former", 1000, 1);
-        assertThat(latest.earliestWith(latest)).isEqualTo(latest);
-        assertThat(earlier.earliestWith(latest)).isEqualTo(earlier);
-        assertThat(latest.earliestWith(earlier))
+        assertThat(latest.resumePointGiven(latest)).isEqualTo(latest);
+        assertThat(earlier.resumePointGiven(latest)).isEqualTo(earlier);
+        assertThat(latest.resumePointGiven(earlier))
                 .as("written by somebody who did not come to write the other")
                 .isEqualTo(earlier);
         assertThat(latest.withPhase(ShardRecord.Phase.BEHIND)
-                        .earliestWith(latest)
+                        .resumePointGiven(latest)
                         .phase())
                 .isEqualTo(ShardRecord.Phase.BEHIND);
-        assertThat(latest.earliestWith(latest.withPhase(ShardRecord.Phase.BEHIND))
+        assertThat(latest.resumePointGiven(latest.withPhase(ShardRecord.Phase.BEHIND))
                         .phase())
                 .isEqualTo(ShardRecord.Phase.BEHIND);
-        assertThat(RECORD.withSnapshotPosition(5).earliestWith(RECORD).snapshotPosition())
+        assertThat(RECORD.withSnapshotPosition(5).resumePointGiven(RECORD).snapshotPosition())
                 .isEqualTo(5);
     }
 
@@ -71,12 +71,12 @@ class ShardRecordTest {
     void whatTheStreamDoesNotBringBackIsCopiedAnew() {
         ShardRecord latest = RECORD.withPhase(ShardRecord.Phase.LIVE);
         ShardRecord earlier = latest.withPosition("abc", 1000, 3);
-        assertThat(earlier.withRepairCounted().earliestWith(latest)).isEqualTo(earlier.withRepairCounted());
-        assertThatThrownBy(() -> earlier.earliestWith(latest.withRepairCounted()))
+        assertThat(earlier.withRepairCounted().resumePointGiven(latest)).isEqualTo(earlier.withRepairCounted());
+        assertThatThrownBy(() -> earlier.resumePointGiven(latest.withRepairCounted()))
                 .isInstanceOf(DivergenceException.class);
-        assertThatThrownBy(() -> earlier.earliestWith(latest.withSlots(List.of())))
+        assertThatThrownBy(() -> earlier.resumePointGiven(latest.withSlots(List.of())))
                 .isInstanceOf(DivergenceException.class);
-        assertThat(latest.earliestWith(latest.withSlots(List.of())).slots())
+        assertThat(latest.resumePointGiven(latest.withSlots(List.of())).slots())
                 .as("nothing was applied since")
                 .isEmpty();
     }

@@ -328,7 +328,7 @@ final class ClusterShards implements Shards {
             addressesToDiscover.add(address);
             return;
         }
-        probe.suspect(nowNanos);
+        probe.pollUntilAnswered(nowNanos);
         for (ShardTracker tracker : trackersByShard.values()) {
             if (tracker.members().contains(probe)) {
                 tracker.suspect(probe.address(), reason, nowNanos);

@@ -69,7 +69,7 @@ final class NodeProbes {
         if (probe != null) {
             // Skip any reconnect backoff, and poll at once.
             probe.connector.retryNow();
-            probe.suspect(nowNanos);
+            probe.pollUntilAnswered(nowNanos);
             if (moveConfirmed && !probe.isDisconnected()) {
                 movedAddresses.add(address);
             }

@@ -351,10 +351,10 @@ final class ShardTracker {
         LOG.debug("{}: {} is suspected: {}", name, address, reason);
         NodeProbe probe = members.get(address);
         if (probe != null) {
-            probe.suspect(nowNanos);
+            probe.pollUntilAnswered(nowNanos);
         }
         if (address.equals(accepted.primary())) {
-            members.values().forEach(other -> other.suspect(nowNanos));
+            members.values().forEach(other -> other.pollUntilAnswered(nowNanos));
         }
     }
 

@@ -415,7 +415,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
     }
 
     /** Polls at once, and again until a poll that was sent after this moment is answered. */
-    public void suspect(long nowNanos) {
+    public void pollUntilAnswered(long nowNanos) {
         suspected = true;
         suspectedAtNanos = nowNanos;
         pollNow();
