@@ -6,6 +6,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -83,7 +84,7 @@ final class EndpointRelay implements ProxyConnection {
      */
     private void handleServerLoss() {
         if (upstream != null) {
-            upstream.close(true);
+            upstream.close(/* reset= */ true);
             upstream = null;
         }
         if (survivesServerLoss) {
@@ -122,14 +123,14 @@ final class EndpointRelay implements ProxyConnection {
         }
         closing |= session.shouldClose() || (client.hasInputEnded() && upstream == null);
         if (closing && client.isFlushed()) {
-            close(false);
+            close(/* reset= */ false);
             return Long.MAX_VALUE;
         }
         client.updateInterestOps(canReadRequests());
         if (upstream != null) {
             upstream.updateInterestOps(canReadReplies());
         }
-        return needsReconnect() ? (reconnectAtNanos == null ? nowNanos : reconnectAtNanos) : Long.MAX_VALUE;
+        return needsReconnect() ? Objects.requireNonNullElse(reconnectAtNanos, nowNanos) : Long.MAX_VALUE;
     }
 
     private boolean needsReconnect() {
@@ -155,8 +156,8 @@ final class EndpointRelay implements ProxyConnection {
                 if (upstream == null && survivesServerLoss) {
                     connectUpstream();
                 }
-                // onRequest() returns true if it forwarded the command, and false if the endpoint's rules rejected it.
-                if (session.onRequest(request) && request.nameWithSubcommand().equals("CLIENT KILL")) {
+                boolean forwarded = session.onRequest(request);
+                if (forwarded && request.nameWithSubcommand().equals("CLIENT KILL")) {
                     onClientKill(request);
                 }
                 // No server is connected, so the request that was just registered will get no reply. Fail it now.
@@ -179,15 +180,19 @@ final class EndpointRelay implements ProxyConnection {
      * would otherwise hide that close.
      */
     private void onClientKill(Request request) {
-        // The arguments after CLIENT KILL are filter/value pairs. Search the connections only for an ID filter.
-        for (int i = 2; i + 1 < request.args().size(); i += 2) {
-            for (ProxyConnection connection :
-                    request.keyword(i).equals("ID") ? proxy.connections() : List.<ProxyConnection>of()) {
-                if (connection instanceof EndpointRelay other
-                        && other.server.equals(server)
-                        && other.session.clientId().equals(request.keyword(i + 1))) {
-                    other.survivesServerLoss = false;
-                }
+        for (int filter = 2; filter + 1 < request.args().size(); filter += 2) {
+            if (request.keyword(filter).equals("ID")) {
+                exposeServerLossTo(request.keyword(filter + 1));
+            }
+        }
+    }
+
+    private void exposeServerLossTo(String clientId) {
+        for (ProxyConnection connection : proxy.connections()) {
+            if (connection instanceof EndpointRelay other
+                    && other.server.equals(server)
+                    && other.session.clientId().equals(clientId)) {
+                other.survivesServerLoss = false;
             }
         }
     }
@@ -215,7 +220,7 @@ final class EndpointRelay implements ProxyConnection {
 
     @Override
     public void abort() {
-        close(true);
+        close(/* reset= */ true);
     }
 
     private void close(boolean reset) {

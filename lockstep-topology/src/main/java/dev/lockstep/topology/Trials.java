@@ -61,16 +61,16 @@ public final class Trials implements AutoCloseable {
     public Logins logins(NodeAddress primary, Collection<NodeAddress> nodes) {
         ReplicationLoginCheck check = new ReplicationLoginCheck(connections);
         Map<NodeAddress, List<String>> refusals = new TreeMap<>();
-        // Tests each node as the future primary. The argument false means that the current primary has not been
-        // demoted.
         for (NodeAddress successor : nodes) {
-            List<String> objections =
-                    check.decide(primary, List.of(successor), nodes, false).objections();
+            List<String> objections = check.decide(primary, List.of(successor), nodes, /* demoted= */ false)
+                    .objections();
             if (!objections.isEmpty()) {
                 refusals.put(successor, objections);
             }
         }
-        return new Logins(refusals, check.decide(primary, nodes, nodes, false).fixes());
+        return new Logins(
+                refusals,
+                check.decide(primary, nodes, nodes, /* demoted= */ false).fixes());
     }
 
     /** Whether the node serves unauthenticated clients, tested with {@code DBSIZE}. */

@@ -20,11 +20,14 @@ public record ConnectionStyle(boolean sentinel, boolean tls, String tlsMismatchH
         String scheme = tls ? "use redis-sentinel://" : "use rediss-sentinel://";
         // The hint flips the scheme's TLS. If the sentinels' setting differed, it now matches the scheme and
         // sentinelTls can go; otherwise sentinelTls must preserve it.
-        String sentinelOption = tls != sentinelTls
-                ? " without sentinelTls"
-                : sentinelTls
-                        ? " with sentinelTls=yes, since the sentinels have TLS"
-                        : " with sentinelTls=no, since the sentinels have none";
+        String sentinelOption;
+        if (tls != sentinelTls) {
+            sentinelOption = " without sentinelTls";
+        } else if (sentinelTls) {
+            sentinelOption = " with sentinelTls=yes, since the sentinels have TLS";
+        } else {
+            sentinelOption = " with sentinelTls=no, since the sentinels have none";
+        }
         return new ConnectionStyle(false, tls, scheme + sentinelOption);
     }
 

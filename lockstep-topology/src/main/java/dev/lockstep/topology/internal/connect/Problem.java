@@ -30,11 +30,11 @@ import org.jspecify.annotations.Nullable;
 public record Problem(Kind kind, String text, boolean permanent, ProblemCause cause) {
 
     public static final Problem NOT_POLLED =
-            new Problem(Kind.UNREACHABLE, Node.NOT_ASKED, false, ProblemCause.NOT_POLLED);
+            temporary(Kind.UNREACHABLE, Node.NOT_ASKED).withCause(ProblemCause.NOT_POLLED);
 
     /** Used for an address that has replied before, which is why its text has no hint about TLS settings. */
-    public static final Problem CLOSES_NEW_CONNECTIONS = new Problem(
-            Kind.UNREACHABLE, "it closes new connections, as a proxy does that has no server behind it", false);
+    public static final Problem CLOSES_NEW_CONNECTIONS =
+            temporary(Kind.UNREACHABLE, "it closes new connections, as a proxy does that has no server behind it");
 
     /** The reason for closing a connection on which a poll got no reply. */
     public static final class PollTimeoutException extends RedisConnectionException {
@@ -45,8 +45,16 @@ public record Problem(Kind kind, String text, boolean permanent, ProblemCause ca
         }
     }
 
-    public Problem(Kind kind, String text, boolean permanent) {
-        this(kind, text, permanent, ProblemCause.OTHER);
+    public static Problem permanent(Kind kind, String text) {
+        return new Problem(kind, text, /* permanent= */ true, ProblemCause.OTHER);
+    }
+
+    public static Problem temporary(Kind kind, String text) {
+        return new Problem(kind, text, /* permanent= */ false, ProblemCause.OTHER);
+    }
+
+    public Problem withCause(ProblemCause specificCause) {
+        return new Problem(kind, text, permanent, specificCause);
     }
 
     /** Classifies a Lettuce exception from a connection to a data node or a sentinel. */
@@ -56,21 +64,17 @@ public record Problem(Kind kind, String text, boolean permanent, ProblemCause ca
                 return ofReply(String.valueOf(cause.getMessage()), style.sentinel());
             }
             if (cause instanceof Credentials.Failure) {
-                return new Problem(
+                return temporary(
                         style.sentinel() ? Kind.SENTINEL_AUTHENTICATION : Kind.AUTHENTICATION,
-                        "it was not asked, since " + cause.getMessage(),
-                        false);
+                        "it was not asked, since " + cause.getMessage());
             }
             if (cause instanceof UnknownHostException || cause instanceof UnresolvedAddressException) {
-                return new Problem(Kind.UNREACHABLE, ProblemText.UNRESOLVED, true, ProblemCause.UNKNOWN_HOST);
+                return permanent(Kind.UNREACHABLE, ProblemText.UNRESOLVED).withCause(ProblemCause.UNKNOWN_HOST);
             }
             if (cause instanceof ConnectException
                     && String.valueOf(cause.getMessage()).contains("refused")) {
-                return new Problem(
-                        Kind.UNREACHABLE,
-                        ProblemText.REFUSED + " (connection refused)",
-                        true,
-                        ProblemCause.CONNECTION_REFUSED);
+                return permanent(Kind.UNREACHABLE, ProblemText.REFUSED + " (connection refused)")
+                        .withCause(ProblemCause.CONNECTION_REFUSED);
             }
             if (cause instanceof TimeoutException) { // of the JDK, without a message
                 return timeout(style);
@@ -79,7 +83,7 @@ public record Problem(Kind kind, String text, boolean permanent, ProblemCause ca
                 return timeout(style);
             }
             if (cause instanceof PollTimeoutException) {
-                return new Problem(Kind.UNREACHABLE, ProblemText.TIMED_OUT, false, ProblemCause.TIMEOUT);
+                return temporary(Kind.UNREACHABLE, ProblemText.TIMED_OUT).withCause(ProblemCause.TIMEOUT);
             }
             if (cause instanceof SSLException
                     && !String.valueOf(cause.getMessage()).contains("timed out")) {
@@ -91,19 +95,17 @@ public record Problem(Kind kind, String text, boolean permanent, ProblemCause ca
             return timeout(style);
         }
         if (!style.tls() && text.contains("nvalid first byte")) {
-            return new Problem(
+            return permanent(
                     Kind.TLS,
-                    "it does not speak the Redis protocol in plain text; if it wants TLS, " + style.tlsMismatchHint(),
-                    true);
+                    "it does not speak the Redis protocol in plain text; if it wants TLS, " + style.tlsMismatchHint());
         }
         if (isClosedDuringHandshake(failure)) {
-            return new Problem(
+            return temporary(
                     Kind.UNREACHABLE,
                     CLOSES_NEW_CONNECTIONS.text + "; if " + (style.tls() ? "that port has no TLS, " : "it wants TLS, ")
-                            + style.tlsMismatchHint(),
-                    false);
+                            + style.tlsMismatchHint());
         }
-        return new Problem(Kind.UNREACHABLE, text, false, classify(text));
+        return temporary(Kind.UNREACHABLE, text).withCause(classify(text));
     }
 
     /** Classifies a server's error reply or a message of the operating system. */
@@ -130,16 +132,15 @@ public record Problem(Kind kind, String text, boolean permanent, ProblemCause ca
 
     private static Problem ofTls(String text, ConnectionStyle style) {
         if (text.contains("No subject alternative names")) {
-            return new Problem(
+            return permanent(
                     Kind.TLS,
                     "its certificate does not name this IP address (" + text + "). If all nodes share one host name,"
-                            + " add addressTranslation=*=NAME to the URI; else check caFile and verifyPeer",
-                    true);
+                            + " add addressTranslation=*=NAME to the URI; else check caFile and verifyPeer");
         }
         String message = text.contains("not an SSL/TLS record")
                 ? "it does not speak TLS; give its TLS port, or " + style.tlsMismatchHint()
                 : "the TLS handshake failed (" + text + "); check caFile, certFile, keyFile and verifyPeer";
-        return new Problem(Kind.TLS, message, true);
+        return permanent(Kind.TLS, message);
     }
 
     /** What an error reply means. */
@@ -149,38 +150,33 @@ public record Problem(Kind kind, String text, boolean permanent, ProblemCause ca
                 sentinel ? "sentinelPassword (and sentinelUsername)" : "the password (and user) of the data nodes";
         ErrorCode code = ErrorCode.of(reply);
         if (code == ErrorCode.NOAUTH) {
-            return new Problem(
-                    authentication, "it wants a password and none was given; give " + credentialOptions, true);
+            return permanent(authentication, "it wants a password and none was given; give " + credentialOptions);
         }
         if (code == ErrorCode.WRONGPASS || reply.toLowerCase(Locale.ROOT).startsWith("err invalid password")) {
-            return new Problem(
+            return permanent(
                     authentication,
-                    "it refuses the credentials (" + abbreviate(reply) + "); check " + credentialOptions,
-                    true);
+                    "it refuses the credentials (" + abbreviate(reply) + "); check " + credentialOptions);
         }
         if (code == ErrorCode.NOPERM) {
-            return new Problem(
+            return permanent(
                     authentication,
                     "its user may not run what Lockstep needs (" + abbreviate(reply) + "); grant "
                             + (sentinel
                                     ? "+sentinel +psubscribe +hello"
-                                    : "+info +hello, and in a cluster +cluster|nodes"),
-                    true);
+                                    : "+info +hello, and in a cluster +cluster|nodes"));
         }
         if (reply.startsWith("ERR SELECT is not allowed") || reply.startsWith("ERR DB index is out of range")) {
-            return new Problem(
-                    Kind.WRONG_SERVER, "it has no such database (" + abbreviate(reply) + "); use database 0", true);
+            return permanent(Kind.WRONG_SERVER, "it has no such database (" + abbreviate(reply) + "); use database 0");
         }
         if (sentinel
                 && reply.startsWith("ERR unknown command")
                 && reply.toLowerCase(Locale.ROOT).contains("sentinel")) {
-            return new Problem(
+            return permanent(
                     Kind.WRONG_SERVER,
                     "it is a data node, not a sentinel; give the address of a sentinel (usually port 26379)"
-                            + " or use redis:// for a single server",
-                    true);
+                            + " or use redis:// for a single server");
         }
-        return new Problem(Kind.UNREACHABLE, "it answers " + abbreviate(reply), false, classify(reply));
+        return temporary(Kind.UNREACHABLE, "it answers " + abbreviate(reply)).withCause(classify(reply));
     }
 
     /** The problem of a server whose mode is not the expected one; null if the mode fits, or is not reported. */
@@ -194,18 +190,18 @@ public record Problem(Kind kind, String text, boolean permanent, ProblemCause ca
             text = "it is not a node of a Redis Cluster (its cluster support is disabled); use"
                     + " redis://host:port for a single server or redis-sentinel://host:26379#name for sentinels";
         }
-        return text == null ? null : new Problem(Kind.WRONG_SERVER, text, true);
+        return text == null ? null : permanent(Kind.WRONG_SERVER, text);
     }
 
     /** The problem of a server that has not answered in time. */
     public static Problem timeout(ConnectionStyle style) {
         // A server without TLS takes the handshake for an unfinished command and waits for the rest of it
         String hint = style.tls() ? "; if that port has no TLS, " + style.tlsMismatchHint() : "";
-        return new Problem(Kind.UNREACHABLE, ProblemText.TIMED_OUT + hint, false, ProblemCause.TIMEOUT);
+        return temporary(Kind.UNREACHABLE, ProblemText.TIMED_OUT + hint).withCause(ProblemCause.TIMEOUT);
     }
 
     public static Problem temporarilyUnreachable(String message) {
-        return new Problem(Kind.UNREACHABLE, message, false);
+        return temporary(Kind.UNREACHABLE, message);
     }
 
     private static String abbreviate(String reply) {

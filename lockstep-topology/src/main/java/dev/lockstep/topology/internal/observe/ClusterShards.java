@@ -86,9 +86,13 @@ final class ClusterShards implements Shards {
             ShardTracker tracker = trackerOf(entry);
             boolean discoveryComplete = tracker.hasConnectTimeoutElapsed(nowNanos)
                     || tracker.members().stream().allMatch(NodeProbe::wasAttempted);
-            // 1: the merged map is the only source that names the primary. The two false flags apply only to
-            // sentinels.
-            primaryChanged |= tracker.decidePrimary(namedPrimary(entry), 1, false, false, discoveryComplete, nowNanos);
+            primaryChanged |= tracker.decidePrimary(
+                    namedPrimary(entry),
+                    /* reporterCount= */ 1,
+                    /* newSentinelGroup= */ false,
+                    /* primaryUnflagged= */ false,
+                    discoveryComplete,
+                    nowNanos);
         }
         // While no slot has an owner, reconnect to the seeds (the addresses in the URI), which may lead to another
         // node next time.
@@ -283,8 +287,7 @@ final class ClusterShards implements Shards {
                 long intervalNanos = Math.max(
                         Math.min(heartbeatNanos, FAILOVER_MAP_INTERVAL_NANOS),
                         failing.outageIntervalNanos(probe, nowNanos));
-                // true: a failover is suspected, so the poll includes the slot map.
-                dueNanos = Math.min(dueNanos, probe.poll(nowNanos, intervalNanos, true));
+                dueNanos = Math.min(dueNanos, probe.poll(nowNanos, intervalNanos, /* failoverSuspected= */ true));
                 polled.add(probe);
             }
         }
@@ -294,7 +297,7 @@ final class ClusterShards implements Shards {
         }
         for (NodeProbe probe : nodes.all()) {
             if (!polled.contains(probe)) {
-                dueNanos = Math.min(dueNanos, probe.poll(nowNanos, heartbeatNanos, false));
+                dueNanos = Math.min(dueNanos, probe.poll(nowNanos, heartbeatNanos, /* failoverSuspected= */ false));
             }
         }
         return dueNanos;

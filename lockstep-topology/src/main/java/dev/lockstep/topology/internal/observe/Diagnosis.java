@@ -111,7 +111,7 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
             if (anySentinelReachable && reachableSentinels < deployment.minimumSentinels()) {
                 String message = reachableSentinels + " answered, but " + deployment.minimumSentinels()
                         + " must (minimumSentinels)";
-                findings.add(new Finding("the sentinels", new Problem(Kind.NO_PRIMARY, message, false)));
+                findings.add(new Finding("the sentinels", Problem.temporary(Kind.NO_PRIMARY, message)));
             }
             for (NodeProbe node : sentinels.isEmpty() ? nodesToReport() : namedPrimaries()) {
                 findings.add(finding(node));
@@ -174,7 +174,7 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
             // The advice depends on the mode: cluster, standalone (no sentinels), or Sentinel.
             return new Finding(
                     server,
-                    new Problem(
+                    Problem.permanent(
                             Kind.NO_PRIMARY,
                             deployment.mode() == Deployment.Mode.CLUSTER
                                     ? description
@@ -182,10 +182,9 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
                                     : sentinels.isEmpty()
                                             ? description
                                                     + "; give the address of the primary or of the primary endpoint, or with Sentinel redis-sentinel://"
-                                            : description + " while a sentinel names it as the primary",
-                            true));
+                                            : description + " while a sentinel names it as the primary"));
         }
-        return new Finding(server, new Problem(Kind.NO_PRIMARY, "it answers, but is not verified yet", false));
+        return new Finding(server, Problem.temporary(Kind.NO_PRIMARY, "it answers, but is not verified yet"));
     }
 
     /** The lowest value decides the exception's kind: a rejection is more informative than a timeout. */

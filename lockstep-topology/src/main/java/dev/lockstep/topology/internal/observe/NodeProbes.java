@@ -67,13 +67,17 @@ final class NodeProbes {
     void onConnectionMismatch(NodeAddress address, boolean moveConfirmed, long nowNanos) {
         NodeProbe probe = probes.get(address);
         if (probe != null) {
-            // Skip any reconnect backoff, and poll at once.
             probe.connector.retryNow();
             probe.pollUntilAnswered(nowNanos);
             if (moveConfirmed && !probe.isDisconnected()) {
                 movedAddresses.add(address);
             }
         }
+    }
+
+    /** Makes the probe reconnect, since the address leads to another server now. */
+    void onAddressMoved(NodeAddress address, long nowNanos) {
+        onConnectionMismatch(address, /* moveConfirmed= */ true, nowNanos);
     }
 
     /**
@@ -91,9 +95,8 @@ final class NodeProbes {
             }
             if (mayHaveMoved.test(probe) || movedAddresses.contains(probe.address())) {
                 long nextAttemptNanos = probe.connector.redial(nowNanos);
-                // Long.MAX_VALUE means that the probe is connecting or has no connection, so no further redial is
-                // needed.
-                if (nextAttemptNanos == Long.MAX_VALUE) {
+                boolean isReconnecting = nextAttemptNanos == Long.MAX_VALUE;
+                if (isReconnecting) {
                     movedAddresses.remove(probe.address());
                 }
                 dueNanos = Math.min(dueNanos, nextAttemptNanos);

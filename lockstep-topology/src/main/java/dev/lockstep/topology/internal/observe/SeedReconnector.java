@@ -116,7 +116,7 @@ final class SeedReconnector {
         lastRedialNanos = nowNanos;
         failedRedials += hasSuitableSeed ? 0 : 1;
         // Marking a seed as moved makes its probe reconnect.
-        writerSeeds().forEach(seed -> nodes.onConnectionMismatch(seed, true, nowNanos));
+        writerSeeds().forEach(seed -> nodes.onAddressMoved(seed, nowNanos));
         return nowNanos;
     }
 }

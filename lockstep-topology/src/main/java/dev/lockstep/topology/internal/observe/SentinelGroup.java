@@ -59,8 +59,7 @@ final class SentinelGroup {
         discover(nowNanos);
         long dueNanos = Long.MAX_VALUE;
         for (SentinelProbe probe : probes.values()) {
-            // The flag (failover suspected) is set only for data nodes.
-            dueNanos = Math.min(dueNanos, probe.poll(nowNanos, intervalNanos, false));
+            dueNanos = Math.min(dueNanos, probe.poll(nowNanos, intervalNanos, /* failoverSuspected= */ false));
         }
         return dueNanos;
     }
@@ -114,8 +113,7 @@ final class SentinelGroup {
 
     /** Starts polling an unlisted sentinel. It is dropped again if it stays unreachable while others reply. */
     void introduce(NodeAddress sentinel, long nowNanos) {
-        // false: this is not a complete list, so no member is dropped.
-        membership.update(Set.of(sentinel), false, nowNanos);
+        membership.update(Set.of(sentinel), /* authoritative= */ false, nowNanos);
         add(sentinel);
     }
 

@@ -245,9 +245,14 @@ final class ShardTracker {
      */
     private boolean formerProcessMayRemain() {
         NodeProbe probe = members.get(accepted.primary());
-        int confirmations = seekingBetterPrimary
-                ? CONFIRMATIONS_WHILE_SEEKING
-                : hadReplicas ? NodeProbe.CONNECTIONS_TO_CONFIRM_SINGLE_SERVER : CONFIRMATIONS_WITHOUT_REPLICAS;
+        int confirmations;
+        if (seekingBetterPrimary) {
+            confirmations = CONFIRMATIONS_WHILE_SEEKING;
+        } else if (hadReplicas) {
+            confirmations = NodeProbe.CONNECTIONS_TO_CONFIRM_SINGLE_SERVER;
+        } else {
+            confirmations = CONFIRMATIONS_WITHOUT_REPLICAS;
+        }
         return probe != null
                 && processMayHaveChanged()
                 && !probe.hasReachedSameProcess(confirmations)

@@ -210,8 +210,7 @@ final class SingleShard implements Shards {
             if (info != null) {
                 tracker.seekPrimary(info, nowNanos);
             }
-            // true: the address has moved, so the probe reconnects.
-            nodes.onConnectionMismatch(address, true, nowNanos);
+            nodes.onAddressMoved(address, nowNanos);
         }
     }
 

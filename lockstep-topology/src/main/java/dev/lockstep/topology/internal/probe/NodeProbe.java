@@ -284,7 +284,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
                 publishReport(reported.info(), result.persistence());
             }
         } catch (IllegalArgumentException e) {
-            markFailed(new Problem(TopologyException.Kind.WRONG_SERVER, String.valueOf(e.getMessage()), true));
+            markFailed(Problem.permanent(TopologyException.Kind.WRONG_SERVER, String.valueOf(e.getMessage())));
         }
     }
 
@@ -498,7 +498,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
                 && !hasEverReplied()
                 && Problem.isClosedDuringHandshake(cause)) {
             String text = "it is a proxy that closes the connection at SELECT; use database 0";
-            markFailed(new Problem(TopologyException.Kind.WRONG_SERVER, text, true));
+            markFailed(Problem.permanent(TopologyException.Kind.WRONG_SERVER, text));
         } else {
             super.markFailed(cause);
         }

@@ -110,13 +110,12 @@ public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnecti
                                     .map(m -> m.getOrDefault("name", "?"))
                                     .sorted()
                                     .collect(Collectors.joining(", "));
-                    markFailed(new Problem(
+                    markFailed(Problem.permanent(
                             TopologyException.Kind.UNKNOWN_NAME,
                             "it does not know a primary named "
                                     + context.deployment().primaryName() + "; it knows "
                                     + (knownNames.isEmpty() ? "none" : knownNames)
-                                    + "; give one of these names after the #",
-                            true));
+                                    + "; give one of these names after the #"));
                 }));
     }
 

@@ -160,12 +160,11 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
     private void startTimeouts(CompletableFuture<A> thisPoll, C connection) {
         AsyncClient client = style.sentinel() ? context.sentinelClient() : context.client();
         StallAwareTimeout.Scheduler scheduler = StallAwareTimeout.schedulerOf(client.eventLoopOf(connection));
-        Problem timedOut = new Problem(
-                TopologyException.Kind.UNREACHABLE,
-                ProblemText.NO_ANSWER_WITHIN
-                        + context.deployment().socketTimeout().toMillis() + " ms",
-                false,
-                ProblemCause.SLOW_REPLY);
+        Problem timedOut = Problem.temporary(
+                        TopologyException.Kind.UNREACHABLE,
+                        ProblemText.NO_ANSWER_WITHIN
+                                + context.deployment().socketTimeout().toMillis() + " ms")
+                .withCause(ProblemCause.SLOW_REPLY);
         // After the second half of the socket timeout, mark the server as unreachable. If it still does not reply,
         // drop the connection.
         StallAwareTimeout.start(thisPoll, context.socketTimeoutNanos() / 2, scheduler, () -> {

@@ -81,8 +81,8 @@ final class ClusterSwitchover {
         } catch (SwitchoverException e) {
             throw e;
         } catch (RedisException e) {
-            throw new SwitchoverException(
-                    false, "The switchover failed: " + e.getMessage() + ". All is as it was before");
+            throw SwitchoverErrors.leftUnchanged(
+                    "The switchover failed: " + e.getMessage() + ". All is as it was before");
         }
     }
 
@@ -273,10 +273,8 @@ final class ClusterSwitchover {
         } catch (RedisCommandExecutionException e) {
             throw e;
         } catch (RedisException e) {
-            throw new SwitchoverException(
-                    false,
-                    "The switchover failed: " + e.getMessage() + ". " + oldPrimary + " goes on as the primary. "
-                            + LATE_TAKEOVER_HINT);
+            throw SwitchoverErrors.leftUnchanged("The switchover failed: " + e.getMessage() + ". " + oldPrimary
+                    + " goes on as the primary. " + LATE_TAKEOVER_HINT);
         }
     }
 
@@ -290,11 +288,9 @@ final class ClusterSwitchover {
         String message = "The switchover failed: " + target + " has not become primary within "
                 + PROMOTION_TIMEOUT.toSeconds() + " s after CLUSTER FAILOVER, though it had accepted it; ";
         return stillPrimary
-                ? new SwitchoverException(
-                        false,
-                        message + oldPrimary + " goes on as the primary, and nothing was lost. " + VOTE_INTERVAL_HINT
-                                + LATE_TAKEOVER_HINT)
-                : new SwitchoverException(
-                        true, message + "and " + oldPrimary + " does not say that it is the primary; see both logs");
+                ? SwitchoverErrors.leftUnchanged(message + oldPrimary
+                        + " goes on as the primary, and nothing was lost. " + VOTE_INTERVAL_HINT + LATE_TAKEOVER_HINT)
+                : SwitchoverErrors.leftChanged(
+                        message + "and " + oldPrimary + " does not say that it is the primary; see both logs");
     }
 }

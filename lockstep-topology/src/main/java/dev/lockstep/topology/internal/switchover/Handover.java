@@ -183,13 +183,15 @@ final class Handover {
         }
         // No replica was promoted: the connection failed, the sentinel agreed without effect, or it did not reply.
         // Cancel the failover, since it could still run later.
-        String reason = error != null
-                ? String.valueOf(error.getMessage())
-                : failoverReply.isDone()
-                        ? "no replica became primary within " + PROMOTION_TIMEOUT.toSeconds() + " s after " + sentinel
-                                + " had agreed to promote one"
-                        : sentinel + " did not answer SENTINEL FAILOVER within " + SENTINEL_REPLY_TIMEOUT.toMillis()
-                                + " ms";
+        String reason;
+        if (error != null) {
+            reason = String.valueOf(error.getMessage());
+        } else if (failoverReply.isDone()) {
+            reason = "no replica became primary within " + PROMOTION_TIMEOUT.toSeconds() + " s after " + sentinel
+                    + " had agreed to promote one";
+        } else {
+            reason = sentinel + " did not answer SENTINEL FAILOVER within " + SENTINEL_REPLY_TIMEOUT.toMillis() + " ms";
+        }
         checkNoSentinelSwitched(reason);
         cancelFailover();
         revertLatePromotion(poll, finalPosition);
@@ -239,9 +241,7 @@ final class Handover {
     /** Drops the CLIENT UNPAUSE undo step, because any write that the old primary accepted now would be lost. */
     private SwitchoverException abortKeepingWritesPaused(String reason) {
         undo.discardLast();
-        // true: the deployment is left changed.
-        return new SwitchoverException(
-                true,
+        return SwitchoverErrors.leftChanged(
                 "The switchover was left unfinished: " + reason + ". Writes stay held back at " + oldPrimary
                         + " for up to " + WRITE_PAUSE.toSeconds() + " s, within which the sentinels make it a replica");
     }
@@ -290,8 +290,7 @@ final class Handover {
         // parentCut() is the last offset that the new primary shares with the old one.
         Position forkPosition = new Position(finalPosition.history(), info.parentCut());
         if (forkPosition.offset() < finalPosition.offset()) {
-            throw new SwitchoverException(
-                    true,
+            throw SwitchoverErrors.leftChanged(
                     "The switchover lost writes: " + to + " is the primary, and its history left the old one at "
                             + forkPosition.brief() + ", but writes were acknowledged up to " + finalPosition.brief()
                             + ". It must have restarted with less data after it was checked");

@@ -57,7 +57,7 @@ public final class ReplicationLoginCheck implements ReplicationLoginDecision.Log
      */
     @Nullable
     String check(NodeAddress primary, Collection<NodeAddress> successors, Collection<NodeAddress> members) {
-        ReplicationLoginDecision decision = decide(primary, successors, members, false);
+        ReplicationLoginDecision decision = decide(primary, successors, members, /* demoted= */ false);
         if (!decision.objections().isEmpty()) {
             String alternativeHint = decision.viableSuccessors().isEmpty()
                     ? ""

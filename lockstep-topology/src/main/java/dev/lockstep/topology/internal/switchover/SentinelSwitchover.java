@@ -130,12 +130,12 @@ final class SentinelSwitchover {
                 ? String.valueOf(failure.getMessage())
                 : "The switchover failed: " + failure.getMessage();
         if (!manualSteps.isEmpty()) {
-            return new SwitchoverException(
-                    true, message + ". To be put back by hand: " + String.join("; ", manualSteps));
+            return SwitchoverErrors.leftChanged(
+                    message + ". To be put back by hand: " + String.join("; ", manualSteps));
         }
         return failure instanceof SwitchoverException known
                 ? known
-                : new SwitchoverException(false, message + ". All is as it was before");
+                : SwitchoverErrors.leftUnchanged(message + ". All is as it was before");
     }
 
     /** Retries for a while if a sentinel flags a reachable replica as down (it may just be back), or an in-sync replica is unreachable. */

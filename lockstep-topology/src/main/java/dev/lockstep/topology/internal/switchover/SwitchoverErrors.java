@@ -9,9 +9,18 @@ final class SwitchoverErrors {
 
     private SwitchoverErrors() {}
 
+    /** A failure that leaves the deployment changed. */
+    static SwitchoverException leftChanged(String message) {
+        return new SwitchoverException(/* changed= */ true, message);
+    }
+
+    static SwitchoverException leftUnchanged(String message) {
+        return new SwitchoverException(/* changed= */ false, message);
+    }
+
     /** The exception for a switchover that was not begun, since it would not have been safe. */
     static SwitchoverException refused(String reason) {
-        return new SwitchoverException(false, "The switchover was refused: " + reason + ". Nothing was changed");
+        return leftUnchanged("The switchover was refused: " + reason + ". Nothing was changed");
     }
 
     /**
@@ -23,10 +32,8 @@ final class SwitchoverErrors {
         String commentedOutHint = fixCommands.stream().anyMatch(ShellText::isDecision)
                 ? ". A line with # is for you to decide, and runs without the #"
                 : "";
-        return new SwitchoverException(
-                false,
-                "The switchover was refused: " + reason + commentedOutHint + ":\n  " + String.join("\n  ", fixCommands)
-                        + "\nNothing was changed");
+        return leftUnchanged("The switchover was refused: " + reason + commentedOutHint + ":\n  "
+                + String.join("\n  ", fixCommands) + "\nNothing was changed");
     }
 
     /** Wraps a failure of the switchover's thread, so that it also has the caller's stack trace. */

@@ -48,8 +48,8 @@ record SwitchoverReversal(
                                     + describeFixes(loginsAtNewPrimary));
                 } catch (SwitchoverException e) {
                     if (e.changed()) {
-                        return new SwitchoverException(
-                                true, "The switchover was to be undone, since " + reason + ". " + e.getMessage());
+                        return SwitchoverErrors.leftChanged(
+                                "The switchover was to be undone, since " + reason + ". " + e.getMessage());
                     }
                     obstacle = String.valueOf(e.getMessage());
                 } catch (RedisException e) {
@@ -57,10 +57,8 @@ record SwitchoverReversal(
                 }
             }
         }
-        return new SwitchoverException(
-                true,
-                newPrimary + " is the primary now, and no acknowledged write was lost, but " + reason
-                        + ". This was not undone: " + obstacle + ". " + describeFixes(loginsAtNewPrimary));
+        return SwitchoverErrors.leftChanged(newPrimary + " is the primary now, and no acknowledged write was lost, but "
+                + reason + ". This was not undone: " + obstacle + ". " + describeFixes(loginsAtNewPrimary));
     }
 
     private String describeNodes() {
@@ -72,7 +70,7 @@ record SwitchoverReversal(
     private ReplicationLoginDecision checkLoginsAt(NodeAddress primary) {
         try {
             return new ReplicationLoginCheck(context.connections())
-                    .decide(oldPrimary, List.of(primary), unableToFollow, true);
+                    .decide(oldPrimary, List.of(primary), unableToFollow, /* demoted= */ true);
         } catch (RedisException e) {
             return new ReplicationLoginDecision(List.of(), List.of(), List.of());
         }

@@ -41,10 +41,10 @@ class ProblemTest {
         Throwable failure = new RedisConnectionException("Unable to connect", new IllegalStateException(message));
 
         assertThat(Problem.of(failure, PLAIN))
-                .isEqualTo(new Problem(
-                        TopologyException.Kind.UNREACHABLE,
-                        "it closes new connections, as a proxy does that has no server behind it; if it wants TLS, use rediss…://",
-                        false));
+                .isEqualTo(
+                        Problem.temporary(
+                                TopologyException.Kind.UNREACHABLE,
+                                "it closes new connections, as a proxy does that has no server behind it; if it wants TLS, use rediss…://"));
     }
 
     static Stream<Arguments> failures() {
