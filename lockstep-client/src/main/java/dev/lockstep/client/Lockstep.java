@@ -103,9 +103,8 @@ public final class Lockstep implements AutoCloseable {
         core = runtime.core;
         primary = new View<>(core, core.policy, StringCodec.UTF8);
         primaryPreferred = primary.reading(Consistency.primaryPreferred());
-        // The argument says whether a read waits for a replica to catch up, instead of going to the primary.
-        replica = new View<>(core, core.policy.withSessionReads(true), StringCodec.UTF8);
-        session = new View<>(core, core.policy.withSessionReads(false), StringCodec.UTF8);
+        replica = new View<>(core, core.policy.withReplicaReads(), StringCodec.UTF8);
+        session = new View<>(core, core.policy.withSessionReads(), StringCodec.UTF8);
     }
 
     /** The view that reads and writes on the primary. A view offers the Redis commands with a fixed consistency, timeout and codec. */

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The entries of one near (in-process) cache: values, and placeholders for values being read. An entry is valid only while its primary
- * keeps sending reports (replies to the client's heartbeat) within the lease time. Thread-safe.
+ * answers the client's heartbeats within the lease time. Thread-safe.
  */
 final class NearCacheStore<V> {
     /* A read puts a placeholder into the map first, and stores its value only if the placeholder is still there. An invalidation
@@ -21,7 +21,7 @@ final class NearCacheStore<V> {
     final LongAdder invalidations = new LongAdder();
     final LongAdder leaseExpirations = new LongAdder();
 
-    /** @param heartbeatSequence numbers the reports of all primaries, on all connections */
+    /** @param heartbeatSequence numbers the heartbeat replies of all primaries, on all connections */
     NearCacheStore(ConcurrentMap<Object, Tracked<V>> entries, AtomicLong heartbeatSequence) {
         this.entries = entries;
         this.heartbeatSequence = heartbeatSequence;
@@ -30,18 +30,18 @@ final class NearCacheStore<V> {
     /**
      * Returns the key's entry if it is valid now; null otherwise.
      *
-     * @param session an additional session for which the entry must be fresh enough; may be null
+     * @param session the replication positions that the caller's session has seen, which the entry must not predate; null for no session
      */
     @Nullable
     Tracked<V> getIfValid(Object key, long nowNanos, @Nullable SessionFloors session) {
-        // Read the sequence number before the lookup. A report that arrives later must not validate the entry, since
-        // an invalidation may have removed the entry between the lookup and that report.
-        long sequence = heartbeatSequence.get();
+        // A heartbeat reply proves that all earlier invalidations were applied. One that arrives after the lookup
+        // proves nothing about this entry, which may have been removed in between.
+        long lastHeartbeatBeforeLookup = heartbeatSequence.get();
         Tracked<V> entry = entries.get(key);
         if (entry == null) {
             return null;
         }
-        if (entry.isValid(nowNanos, sequence, session)) {
+        if (entry.isValid(nowNanos, lastHeartbeatBeforeLookup, session)) {
             return entry;
         }
         if (entry.isLeaseExpired(nowNanos)) {

@@ -36,13 +36,12 @@ public final class Session {
      * catches up.
      */
     public View<String, String> replica() {
-        // true: a read waits for a replica to catch up, instead of going to the primary.
-        return new View<>(core, policy.withSessionReads(true), StringCodec.UTF8);
+        return new View<>(core, policy.withReplicaReads(), StringCodec.UTF8);
     }
 
     /** The view that reads from any node that has already caught up with this session. Writes go to the primary. */
     public View<String, String> session() {
-        return new View<>(core, policy.withSessionReads(false), StringCodec.UTF8);
+        return new View<>(core, policy.withSessionReads(), StringCodec.UTF8);
     }
 
     /** The view that reads from the primary, and while that is unavailable from a replica that has caught up with this session. */

@@ -91,7 +91,8 @@ public final class View<K, V> {
      * same keys, not even a blocking one. Calls do not wait for {@code flushCommands()}.
      */
     public StatefulRedisConnection<K, V> connection() {
-        Facade<K, V> connection = newFacade(false);
+        Facade<K, V> connection = core.newFacade(
+                ViewConnection.unshared(core.newDispatcher(policy, codec), core.newQueue()), codec, policy);
         connection.activated();
         return connection;
     }
@@ -178,16 +179,11 @@ public final class View<K, V> {
         Facade<K, V> cached = facade;
         if (cached == null) {
             // Two threads may each make a facade. That is harmless, since both are alike.
-            cached = newFacade(true);
+            cached = core.newFacade(
+                    ViewConnection.shared(core.newDispatcher(policy, codec), core.newQueue()), codec, policy);
             facade = cached;
         }
         return cached;
-    }
-
-    /** Creates a logical connection. A {@code shared} connection serves all users of the view, so it cannot be closed or pipelined. */
-    private Facade<K, V> newFacade(boolean shared) {
-        return core.newFacade(
-                new ViewConnection(core.newDispatcher(policy, codec), core.newQueue(), shared), codec, policy);
     }
 
     @Override

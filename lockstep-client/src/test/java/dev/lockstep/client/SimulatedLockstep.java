@@ -43,7 +43,7 @@ public final class SimulatedLockstep {
     }
 
     public View<String, String> replica() {
-        return new View<>(core, core.policy.withSessionReads(true), StringCodec.UTF8);
+        return new View<>(core, core.policy.withReplicaReads(), StringCodec.UTF8);
     }
 
     public Session newSession() {

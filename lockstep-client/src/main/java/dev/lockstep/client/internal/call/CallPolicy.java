@@ -49,8 +49,13 @@ public record CallPolicy(
     }
 
     /** The policy of a view that reads from any node that is fresh enough for its session. */
-    public CallPolicy withSessionReads(boolean wait) {
-        return new CallPolicy(Freshness.SESSION, wait, timeoutSource, durability, repair, onRollback, floors);
+    public CallPolicy withSessionReads() {
+        return new CallPolicy(Freshness.SESSION, false, timeoutSource, durability, repair, onRollback, floors);
+    }
+
+    /** As {@link #withSessionReads}, but a read waits for a replica to catch up instead of going to the primary. */
+    public CallPolicy withReplicaReads() {
+        return new CallPolicy(Freshness.SESSION, true, timeoutSource, durability, repair, onRollback, floors);
     }
 
     public CallPolicy withFloors(SessionFloors session) {

@@ -63,9 +63,8 @@ public record CommandTraits(
     private static final Map<CommandType, CommandTraits> BY_TYPE = new EnumMap<>(CommandType.class);
 
     static {
-        add(
+        addSingleKey(
                 Access.READ,
-                true,
                 "GET STRLEN GETRANGE SUBSTR GETBIT BITCOUNT BITPOS BITFIELD_RO TTL PTTL EXPIRETIME PEXPIRETIME TYPE DUMP"
                         + " HGET HMGET HGETALL HKEYS HVALS HLEN HEXISTS HSTRLEN HRANDFIELD HTTL HPTTL HEXPIRETIME"
                         + " HPEXPIRETIME LLEN LRANGE LINDEX LPOS SCARD SISMEMBER SMISMEMBER SMEMBERS SRANDMEMBER ZCARD"
@@ -74,32 +73,28 @@ public record CommandTraits(
                         + " GEOHASH GEOSEARCH GEORADIUS_RO GEORADIUSBYMEMBER_RO");
         add(
                 Access.READ,
-                false,
                 "MGET EXISTS SORT_RO SINTER SUNION SDIFF SINTERCARD ZUNION ZINTER ZDIFF ZINTERCARD LCS EVAL_RO EVALSHA_RO"
                         + " FCALL_RO");
         add(
                 Access.PRIMARY_READ,
-                false,
                 "PING ECHO TIME INFO DBSIZE KEYS RANDOMKEY OBJECT MEMORY XINFO COMMAND LASTSAVE PUBSUB ROLE PFCOUNT TOUCH"
                         + " SLOWLOG LATENCY LOLWUT");
         // Newer data types and common modules. Listed, since a user may lack the permission for COMMAND INFO.
         add(
                 Access.PRIMARY_READ,
-                false,
                 "DIGEST STRALGO VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER VRANGE VSIM"
                         + " ARCOUNT ARGET ARGETRANGE ARGREP ARINFO ARLASTITEMS ARLEN ARMGET ARNEXT AROP ARSCAN"
                         + " JSON.ARRINDEX JSON.ARRLEN JSON.GET JSON.MGET JSON.OBJKEYS JSON.OBJLEN JSON.RESP JSON.STRLEN JSON.TYPE"
                         + " FT.ALIASLIST FT.DICTDUMP FT.EXPLAIN FT.INFO FT.SEARCH FT.SPELLCHECK FT.SUGGET FT.SUGLEN FT.SYNDUMP"
                         + " FT.TAGVALS FT._LIST");
-        add(Access.UNREPEATABLE_READ, false, "CLUSTERSCAN FT.AGGREGATE FT.CURSOR FT.HYBRID");
-        add(Access.SCAN, false, "SCAN HSCAN SSCAN ZSCAN");
+        add(Access.UNREPEATABLE_READ, "CLUSTERSCAN FT.AGGREGATE FT.CURSOR FT.HYBRID");
+        add(Access.SCAN, "SCAN HSCAN SSCAN ZSCAN");
         // A repeated XACK may reply 0. Its caller only needs the effect, and an error would stop a stream listener.
-        add(Access.REPEATABLE_WRITE, true, "SETEX PSETEX HMSET SETRANGE XACK");
-        add(Access.REPEATABLE_WRITE, false, "MSET PFMERGE CONFIG");
-        add(Access.SET, true, "SET EXPIREAT PEXPIREAT");
-        add(
+        addSingleKey(Access.REPEATABLE_WRITE, "SETEX PSETEX HMSET SETRANGE XACK");
+        add(Access.REPEATABLE_WRITE, "MSET PFMERGE CONFIG");
+        addSingleKey(Access.SET, "SET EXPIREAT PEXPIREAT");
+        addSingleKey(
                 Access.WRITE,
-                true,
                 "SETNX GETSET GETDEL GETEX APPEND INCR INCRBY INCRBYFLOAT DECR DECRBY SETBIT BITFIELD EXPIRE PEXPIRE"
                         + " PERSIST HSET HSETNX HDEL HINCRBY HINCRBYFLOAT HEXPIRE HPEXPIRE HGETDEL HGETEX"
                         + " HSETEX LPUSH LPUSHX RPUSH RPUSHX LPOP RPOP LREM LSET LTRIM LINSERT SADD SREM SPOP ZADD ZREM ZINCRBY"
@@ -108,16 +103,15 @@ public record CommandTraits(
         // Known not to block. This is the cautious class for any command that is in no other.
         add(
                 Access.WRITE,
-                false,
                 "DELEX HEXPIREAT MOVE HPERSIST HPEXPIREAT SPUBLISH XACKDEL XCFGSET XDELEX VADD VREM VSETATTR"
                         + " JSON.ARRAPPEND JSON.ARRINSERT JSON.ARRPOP JSON.ARRTRIM JSON.CLEAR JSON.DEL JSON.FORGET JSON.MERGE"
                         + " JSON.MSET JSON.NUMINCRBY JSON.NUMMULTBY JSON.SET JSON.STRAPPEND JSON.TOGGLE"
                         + " FT.ALIASADD FT.ALIASDEL FT.ALIASUPDATE FT.ALTER FT.CREATE FT.DICTADD FT.DICTDEL FT.DROPINDEX"
                         + " FT.SUGADD FT.SUGDEL FT.SYNUPDATE");
-        add(Access.BLOCKING, false, "BLPOP BRPOP BLMOVE BLMOVEM BLMPOP BRPOPLPUSH BZPOPMIN BZPOPMAX BZMPOP");
-        add(Access.MAYBE_BLOCKING_READ, false, "XREAD");
-        add(Access.MAYBE_BLOCKING_WRITE, false, "XREADGROUP");
-        add(Access.ROLE_CHANGE, false, "REPLICAOF SLAVEOF");
+        add(Access.BLOCKING, "BLPOP BRPOP BLMOVE BLMOVEM BLMPOP BRPOPLPUSH BZPOPMIN BZPOPMAX BZMPOP");
+        add(Access.MAYBE_BLOCKING_READ, "XREAD");
+        add(Access.MAYBE_BLOCKING_WRITE, "XREADGROUP");
+        add(Access.ROLE_CHANGE, "REPLICAOF SLAVEOF");
         String exclusive = "it needs a connection of its own: use Lockstep.exclusive()";
         addRefused(Access.PREAMBLE, exclusive, "MULTI WATCH SELECT");
         addRefused(Access.WRITE, exclusive, "EXEC DISCARD UNWATCH WAIT WAITAOF");
@@ -139,8 +133,15 @@ public record CommandTraits(
     private static final Set<String> STATEFUL_CLIENT_SUBCOMMANDS =
             Set.of("REPLY", "TRACKING", "CACHING", "SETNAME", "SETINFO", "NO-EVICT", "NO-TOUCH");
 
-    private static void add(Access access, boolean singleKey, String names) {
-        CommandTraits traits = new CommandTraits(access, singleKey, null);
+    private static void add(Access access, String names) {
+        register(new CommandTraits(access, /* singleKey= */ false, null), names);
+    }
+
+    private static void addSingleKey(Access access, String names) {
+        register(new CommandTraits(access, /* singleKey= */ true, null), names);
+    }
+
+    private static void register(CommandTraits traits, String names) {
         for (String name : names.split(" ", -1)) {
             BY_NAME.put(name, traits);
         }

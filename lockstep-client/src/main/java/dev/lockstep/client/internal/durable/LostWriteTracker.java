@@ -40,6 +40,8 @@ public final class LostWriteTracker {
     /** The commands without keys that change data. The others change only a server or a connection. */
     private static final Set<String> KEYLESS_WRITES = Set.of("FLUSHALL", "FLUSHDB", "SWAPDB");
 
+    private static final long UNKNOWN_OFFSET = -1;
+
     private final ShardContext shard;
     private final PrimaryLane primary;
     private final ReplicaRouter replicas;
@@ -49,7 +51,7 @@ public final class LostWriteTracker {
 
     // Confined to the timer thread.
     private int pollsWithoutProgress;
-    private long slowestOffset = -1;
+    private long slowestOffset = UNKNOWN_OFFSET;
 
     public LostWriteTracker(
             ShardContext shard,
@@ -114,12 +116,8 @@ public final class LostWriteTracker {
 
     /** Reports a write as possibly lost, because the node that executed it is no longer the primary. */
     private void reportLostAtOnce(EncodedRequest request, KeySpec spec, boolean invalidates) {
-        // A temporary journal builds the report. A mark resolved with null has an unknown position, which counts as
-        // possibly lost. The constructor's arguments only order marks, and do not matter here.
-        PositionMark markWithoutPosition = new PositionMark(-1, 0);
-        markWithoutPosition.resolve(null);
         WriteJournal singleWriteJournal = new WriteJournal(Long.MAX_VALUE);
-        singleWriteJournal.add(markWithoutPosition, request, spec, invalidates);
+        singleWriteJournal.add(PositionMark.UNKNOWN, request, spec, invalidates);
         Lineage lineage = shard.history.lineage();
         if (lineage != null) {
             report(singleWriteJournal.removeLost(shard.name(), lineage));
@@ -140,7 +138,7 @@ public final class LostWriteTracker {
         long minOffset = behind.stream()
                 .mapToLong(ReplicaRouter.ReplicaStatus::appliedOffset)
                 .min()
-                .orElse(-1);
+                .orElse(UNKNOWN_OFFSET);
         pollsWithoutProgress = minOffset == slowestOffset ? pollsWithoutProgress + 1 : 0;
         slowestOffset = minOffset;
         if (primary.serverId() != null) { // no replica advances without a primary
@@ -166,10 +164,9 @@ public final class LostWriteTracker {
                 .filter(ReplicaRouter.ReplicaStatus::promotable)
                 .mapToLong(ReplicaRouter.ReplicaStatus::appliedOffset)
                 .min()
-                .orElse(-1);
-        // removeConfirmed() returns true if writes remain. An offset of -1 (no replica, or an unknown offset) removes
-        // nothing.
-        return !journal.removeConfirmed(minOffset, lineage);
+                .orElse(UNKNOWN_OFFSET);
+        boolean writesRemain = journal.removeConfirmed(minOffset, lineage);
+        return !writesRemain;
     }
 
     /** Whether the journal is empty. */

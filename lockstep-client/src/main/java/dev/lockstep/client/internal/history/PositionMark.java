@@ -18,7 +18,7 @@ public final class PositionMark {
     public static final PositionMark UNKNOWN = new PositionMark(0, 0);
 
     static {
-        UNKNOWN.resolve(null);
+        UNKNOWN.resolveAsUnknown();
     }
 
     /** Increases with each new connection to the primary. */
@@ -72,6 +72,11 @@ public final class PositionMark {
     /** Resolves the mark; with null if the connection was lost before the server reported a position. */
     public void resolve(@Nullable Position result) {
         resolve(result, false, 0);
+    }
+
+    /** Records that the position will never be known, so that the mark's commands count as possibly lost. */
+    public void resolveAsUnknown() {
+        resolve(null);
     }
 
     /** Resolves the mark with a position that the server has just reported. */

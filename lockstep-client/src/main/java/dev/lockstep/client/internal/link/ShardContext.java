@@ -17,7 +17,6 @@ import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -87,19 +86,19 @@ public final class ShardContext {
 
     /** Whether the node answers on the topology's own connection. */
     public boolean isReachable(NodeAddress address) {
-        Node node = nodeAt(address, false);
+        Node node = nodeAt(address);
         return node != null && node.reachable();
     }
 
     /** Whether the topology has a node at this address that does not answer. */
     public boolean isUnreachable(NodeAddress address) {
-        Node node = nodeAt(address, false);
+        Node node = nodeAt(address);
         return node != null && !node.reachable();
     }
 
     /** Whether the topology has a primary at this address, which answers. */
     public boolean isReachablePrimary(NodeAddress address) {
-        Node node = nodeAt(address, true);
+        Node node = primaryAt(address);
         return node != null && node.reachable();
     }
 
@@ -113,17 +112,27 @@ public final class ShardContext {
 
     /** Whether the topology's primary at the address is this server process. */
     public boolean isPrimaryAt(NodeAddress address, ReachedServer server) {
-        Node node = nodeAt(address, true);
+        Node node = primaryAt(address);
         return node != null && node.runId() != null && node.runId().equals(server.runId());
     }
 
-    private @Nullable Node nodeAt(NodeAddress address, boolean onlyPrimaries) {
+    private @Nullable Node primaryAt(NodeAddress address) {
         for (Shard shard : topology.latestObserved().shards()) {
             Node node = shard.primary();
             if (node != null && node.address().equals(address)) {
                 return node;
             }
-            for (Node replica : onlyPrimaries ? List.<Node>of() : shard.replicas()) {
+        }
+        return null;
+    }
+
+    private @Nullable Node nodeAt(NodeAddress address) {
+        for (Shard shard : topology.latestObserved().shards()) {
+            Node node = shard.primary();
+            if (node != null && node.address().equals(address)) {
+                return node;
+            }
+            for (Node replica : shard.replicas()) {
                 if (replica.address().equals(address)) {
                     return replica;
                 }
@@ -139,7 +148,7 @@ public final class ShardContext {
         // A standalone address may lead to two servers that both claim to be the primary. Neither is accepted until
         // the watcher has chosen. This must be read before the topology, which the choice may change.
         boolean primaryContested = asPrimary && isStandalone() && topology.isEvaluatingCompetingPrimary();
-        Node node = nodeAt(server.address(), asPrimary);
+        Node node = asPrimary ? primaryAt(server.address()) : nodeAt(server.address());
         Position position = node == null ? null : node.position();
         boolean expected = node != null
                 && (!asPrimary || server.isPrimary())

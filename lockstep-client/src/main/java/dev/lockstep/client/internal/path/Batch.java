@@ -78,8 +78,7 @@ public final class Batch {
     public List<@Nullable Object> run() {
         if (needsOrdering) {
             for (int i = 0; i < accepted.size(); i++) {
-                // true: treat the calls as a pipeline, in which no call may overtake another.
-                queue.add(dispatcher, accepted.get(i), requests.get(i), true);
+                queue.add(dispatcher, accepted.get(i), requests.get(i), /* pipelined= */ true);
             }
         } else {
             for (int from = 0; from < accepted.size(); from += CHUNK_SIZE) {

@@ -51,10 +51,11 @@ final class CallQueue {
     @GuardedBy("this")
     private Lane lane = Lane.PRIMARY;
 
+    /** Whether {@link #drain} is scheduled or running. */
     @GuardedBy("this")
     private boolean draining;
 
-    /** The thread that made the call which the drain is sending. That thread's next call must not overtake it. */
+    /** The caller of the entry that {@link #drain} removed last. That entry may still be unsent while {@code draining}. */
     @GuardedBy("this")
     private @Nullable Thread callerOfDrainedEntry;
 
@@ -81,14 +82,7 @@ final class CallQueue {
             dispatcher.dispatchOrFail(command, request, staticTraits);
             return;
         }
-        // The entry cannot start before this future completes, so the future also waits for any discovery of the
-        // cluster's shards.
-        CompletableFuture<CommandTraits> traits = staticTraits.isKnown()
-                ? CompletableFuture.completedFuture(staticTraits)
-                : lookup.traitsOf(command.getType(), request);
-        if (discovery != null) {
-            traits = traits.thenCombine(discovery, (known, done) -> known);
-        }
+        CompletableFuture<CommandTraits> traits = traitsOnceRoutable(command, request, staticTraits, discovery);
         Entry entry = new Entry(dispatcher, command, request, traits, pipelined);
         if (tryAdmit(entry)) {
             entry.send();
@@ -103,6 +97,17 @@ final class CallQueue {
             traits.thenRun(this::scheduleDrain);
         }
         scheduleDrain();
+    }
+
+    private CompletableFuture<CommandTraits> traitsOnceRoutable(
+            RedisCommand<?, ?, ?> command,
+            EncodedRequest request,
+            CommandTraits staticTraits,
+            @Nullable CompletableFuture<?> discovery) {
+        CompletableFuture<CommandTraits> traits = staticTraits.isKnown()
+                ? CompletableFuture.completedFuture(staticTraits)
+                : lookup.traitsOf(command.getType(), request);
+        return discovery == null ? traits : traits.thenCombine(discovery, (known, done) -> known);
     }
 
     /** Fails the calls that wait here or block in a server, since an application stops a consumer by closing its connection. */
@@ -128,7 +133,8 @@ final class CallQueue {
     }
 
     private synchronized boolean tryAdmit(Entry entry) {
-        boolean admitted = isLaneAvailable(entry) && ((waiting.isEmpty() && !draining) || mayOvertake(entry));
+        boolean isFirstInLine = waiting.isEmpty() && !draining;
+        boolean admitted = isLaneAvailable(entry) && (isFirstInLine || mayOvertake(entry));
         if (admitted) {
             admit(entry);
         }
@@ -138,11 +144,11 @@ final class CallQueue {
     /** Lets other threads' replica reads pass, since a command lookup needs a primary, and so can last for a whole failover. */
     @GuardedBy("this")
     private boolean mayOvertake(Entry entry) {
-        return !entry.pipelined
-                && entry.isForReplicas()
-                && !(draining && entry.thread.equals(callerOfDrainedEntry))
-                && waiting.stream()
-                        .noneMatch(other -> !other.completed && (other.pipelined || other.thread.equals(entry.thread)));
+        if (entry.pipelined || !entry.isForReplicas()) {
+            return false;
+        }
+        boolean ownCallIsBeingSent = draining && entry.thread.equals(callerOfDrainedEntry);
+        return !ownCallIsBeingSent && waiting.stream().noneMatch(earlier -> earlier.mustPrecede(entry));
     }
 
     /** Whether the entry's lane is known, and any pipelined calls in flight are in that same, non-blocking lane. */
@@ -184,22 +190,29 @@ final class CallQueue {
 
     private void scheduleDrain() {
         synchronized (this) {
-            if (draining || !updateDraining()) {
+            if (draining) {
+                return;
+            }
+            dropCompletedHead();
+            draining = mayAdmitHead();
+            if (!draining) {
                 return;
             }
         }
         executor.execute(this::drain);
     }
 
-    /** Drops completed entries from the head, and returns whether the next entry can start. */
     @GuardedBy("this")
-    private boolean updateDraining() {
+    private void dropCompletedHead() {
         while (!waiting.isEmpty() && waiting.element().completed) {
             waiting.remove();
         }
-        draining = !waiting.isEmpty() && isLaneAvailable(waiting.element());
         fastPathDisabled = pipelinedInFlight > 0 || !waiting.isEmpty();
-        return draining;
+    }
+
+    @GuardedBy("this")
+    private boolean mayAdmitHead() {
+        return !waiting.isEmpty() && isLaneAvailable(waiting.element());
     }
 
     private void drain() {
@@ -209,7 +222,9 @@ final class CallQueue {
     }
 
     private synchronized @Nullable Entry admitNext() {
-        if (!updateDraining()) {
+        dropCompletedHead();
+        draining = mayAdmitHead();
+        if (!draining) {
             return null;
         }
         Entry entry = waiting.remove();
@@ -254,6 +269,10 @@ final class CallQueue {
             return dispatcher.isForReplicas(traits.join());
         }
 
+        boolean mustPrecede(Entry later) {
+            return !completed && (pipelined || thread.equals(later.thread));
+        }
+
         void send() {
             if (timeoutCall == null) {
                 dispatcher.dispatchOrFail(command, request, traits.join());
@@ -265,8 +284,10 @@ final class CallQueue {
 
         private void onCompleted() {
             synchronized (CallQueue.this) {
-                pipelinedInFlight -= countedInPipeline ? 1 : 0;
-                countedInPipeline = false;
+                if (countedInPipeline) {
+                    pipelinedInFlight--;
+                    countedInPipeline = false;
+                }
                 completed = true;
                 blockingInFlight.remove(this);
             }

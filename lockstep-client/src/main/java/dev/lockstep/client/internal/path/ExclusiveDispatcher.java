@@ -118,8 +118,6 @@ public final class ExclusiveDispatcher implements Dispatcher {
 
         @Override
         public void send(ExclusiveLink link, Consumer<RedisCommand<?, ?, ?>> batch) {
-            // Three cases: the EXEC of an incomplete transaction is replaced by DISCARD, a live call is sent, and a
-            // call that has already ended is skipped.
             Throwable sendFailure = committedTransaction == null ? null : committedTransaction.sendFailure;
             if (committedTransaction != null && sendFailure != null) {
                 batch.accept(InternalCommands.text(CommandType.DISCARD));
@@ -263,16 +261,15 @@ public final class ExclusiveDispatcher implements Dispatcher {
                     + (closing.get() ? closeReason : " was lost") + ". Close it, and begin again on another one"));
             return;
         }
-        // "open" is the transaction before this command. "enclosing" is the one that the command belongs to: new for
-        // MULTI, and null for EXEC and DISCARD.
-        Transaction open = currentTransaction();
+        endTransactionIfRefused();
+        Transaction openBefore = openTransaction;
         Transaction enclosing = advanceTransaction(call);
         boolean queued = enclosing != null && command.getType() != CommandType.MULTI;
         if (queued) {
             Objects.requireNonNull(enclosing).calls.add(call);
         }
-        trackState(call, open != null);
-        Entry entry = new Entry(call, enclosing, command.getType() == CommandType.EXEC ? open : null);
+        trackState(call, openBefore != null);
+        Entry entry = new Entry(call, enclosing, command.getType() == CommandType.EXEC ? openBefore : null);
         for (Entry oldest = pending.peek(); oldest != null && oldest.call.isDone(); oldest = pending.peek()) {
             pending.remove(oldest);
         }
@@ -285,19 +282,18 @@ public final class ExclusiveDispatcher implements Dispatcher {
         } else {
             core.deadlines.add(call);
         }
-        if (open != null && (enclosing == null || open.refused)) {
-            startDeadlines(open, call.deadlineNanos);
+        if (openBefore != null && (enclosing == null || openBefore.refused)) {
+            startDeadlines(openBefore, call.deadlineNanos);
         }
         closeWhenUnanswered(call);
         writer.add(entry, queued);
     }
 
-    private @Nullable Transaction currentTransaction() {
+    private void endTransactionIfRefused() {
         Transaction open = openTransaction;
         if (open != null && open.refused) {
             openTransaction = null;
         }
-        return openTransaction;
     }
 
     /** Starts the timeouts of a transaction's commands. They start late because the application may take any time to send EXEC. */
@@ -311,18 +307,23 @@ public final class ExclusiveDispatcher implements Dispatcher {
     /** Tracks WATCH, and prevents the link's reuse after a command that may leave other state on it, such as SELECT or SCRIPT DEBUG. */
     private void trackState(Call call, boolean inTransaction) {
         ProtocolKeyword type = call.command.getType();
+        boolean endsWatch =
+                inTransaction ? type == CommandType.EXEC || type == CommandType.DISCARD : type == CommandType.UNWATCH;
         if (type == CommandType.WATCH) {
             watching = true;
-        } else if (inTransaction
-                ? type == CommandType.EXEC || type == CommandType.DISCARD
-                : type == CommandType.UNWATCH) {
+        } else if (endsWatch) {
             watching = false;
         } else if (type == CommandType.SCRIPT
-                || (call.traits.refusal() != null
+                || (usesConnectionState(call)
                         && type != CommandType.MULTI
                         && !CommandNames.of(type).startsWith("WAIT"))) {
             reusable = false;
         }
+    }
+
+    /** Shared connections refuse exactly these commands. */
+    private static boolean usesConnectionState(Call call) {
+        return call.traits.refusal() != null;
     }
 
     /**
@@ -366,7 +367,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
         exec.call.fail(failure);
     }
 
-    /** The transaction that the command belongs to. Must be called for each command, in order. */
+    /** Opens the transaction at MULTI, and ends it at EXEC or DISCARD. Returns the transaction that is open afterwards. */
     private @Nullable Transaction advanceTransaction(Call call) {
         ProtocolKeyword type = call.command.getType();
         if (type == CommandType.MULTI && openTransaction == null) { // a nested MULTI fails, and the transaction goes on
@@ -434,9 +435,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
         NodeAddress address = link.address();
         boolean hasReplicationInfo = link.hasReplicationInfo();
         String error = call.normalizeError(reply.reply().replyError());
-        // traits.refusal() is set for the commands that shared connections refuse, because they use connection state.
-        if (error != null
-                && (!hasReplicationInfo || (call.traits.refusal() != null && !error.startsWith("EXECABORT")))) {
+        if (error != null && (!hasReplicationInfo || (usesConnectionState(call) && !error.startsWith("EXECABORT")))) {
             reusable = false; // a refused MULTI, EXEC or UNWATCH leaves the state unknown
         }
         unanswered.decrementAndGet();

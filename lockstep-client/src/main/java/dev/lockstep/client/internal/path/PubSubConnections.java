@@ -223,9 +223,14 @@ public final class PubSubConnections {
 
     /** Opens a connection for the shard channels of one slot. */
     public <K, V> StatefulRedisPubSubConnection<K, V> open(RedisCodec<K, V> codec, int slot) {
-        ShardRoute shard = routes.isClosed()
-                ? null
-                : slot == ANY_SLOT ? routes.anyShard(preferredShard.get()) : routes.owner(slot);
+        ShardRoute shard;
+        if (routes.isClosed()) {
+            shard = null;
+        } else if (slot == ANY_SLOT) {
+            shard = routes.anyShard(preferredShard.get());
+        } else {
+            shard = routes.owner(slot);
+        }
         NodeAddress address = shard == null ? null : shard.primary.target();
         if (shard == null || address == null) {
             throw new NoPrimaryException("No connection for messages was opened: "

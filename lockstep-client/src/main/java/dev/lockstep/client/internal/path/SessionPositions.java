@@ -192,8 +192,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
             } else if (position != null) {
                 raiseFloor(position, shard);
             } else if (routes.isCluster() && !othersUnseen) {
-                // true: when the session first uses this shard, its reads require the primary's current position.
-                floors.forShard(shard.history).deferTokenCheck(true, core.nowNanos());
+                floors.forShard(shard.history).deferTokenCheck(/* requiresPrimaryPosition= */ true, core.nowNanos());
                 unmatchedShards.add(shard);
             }
         }

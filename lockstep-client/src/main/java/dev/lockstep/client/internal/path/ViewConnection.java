@@ -9,8 +9,9 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of one logical Lettuce connection over a {@code View}, which has no socket of its own: its timeout, whether it is a pipeline,
- * and whether it is closed.
+ * Sends the commands of a Lettuce connection that has no socket of its own. The application gets such connections from a {@code View},
+ * which fixes their consistency level and codec. A {@link CallQueue} keeps the commands in order, and a {@link CallDispatcher} routes them
+ * over the client's sockets.
  */
 public final class ViewConnection implements Dispatcher {
 
@@ -20,11 +21,20 @@ public final class ViewConnection implements Dispatcher {
     private volatile boolean pipelined;
     private volatile boolean closed;
 
-    /** @param shared whether this is the view's own connection, which no caller may close or turn into a pipeline */
-    public ViewConnection(CallDispatcher dispatcher, CallQueue queue, boolean shared) {
+    private ViewConnection(CallDispatcher dispatcher, CallQueue queue, boolean shared) {
         this.dispatcher = dispatcher;
         this.queue = queue;
         this.shared = shared;
+    }
+
+    /** A connection for all threads, which none of them may close or turn into a pipeline. */
+    public static ViewConnection shared(CallDispatcher dispatcher, CallQueue queue) {
+        return new ViewConnection(dispatcher, queue, /* shared= */ true);
+    }
+
+    /** A connection for one owner. */
+    public static ViewConnection unshared(CallDispatcher dispatcher, CallQueue queue) {
+        return new ViewConnection(dispatcher, queue, /* shared= */ false);
     }
 
     /** The exception with which the command must fail instead of being sent; null if it may be sent. */
@@ -66,6 +76,7 @@ public final class ViewConnection implements Dispatcher {
         pipelined = on;
     }
 
+    /** Whether the client is open. The Lettuce connection that calls this knows itself whether it was closed. */
     @Override
     public boolean isOpen() {
         return !dispatcher.isClosed();

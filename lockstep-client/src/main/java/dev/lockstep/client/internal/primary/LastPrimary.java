@@ -7,6 +7,7 @@ import dev.lockstep.client.internal.link.ReachedServer;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Standing;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
@@ -17,8 +18,7 @@ import org.jspecify.annotations.Nullable;
  * link can determine what was lost. Thread-safe.
  *
  * <p>A <em>mark</em> is a placeholder for the replication position (replication ID and offset) of some commands. The next INFO on the link
- * normally resolves it. If the link is lost first, {@link Change#resolveMarks} does so for the next link. A mark that is resolved with null
- * has an unknown position, and its commands count as possibly lost.
+ * normally resolves it. If the link is lost first, {@link Change#resolveMarks} does so for the next link.
  *
  * <p>A <em>server ID</em> identifies one uninterrupted term of a process as primary. It is normally the process's {@code run_id}, with a
  * suffix if the process was demoted and promoted again. A server without a run ID gets a generated ID.
@@ -42,22 +42,20 @@ final class LastPrimary {
         return other.equals(serverId);
     }
 
-    /**
-     * Returns the server ID for the primary that a new link has reached. {@code server.standing()} is the parsed {@code INFO replication}
-     * from that link's handshake.
-     */
+    /** Returns the server ID for the primary that a new link has reached. */
     synchronized String assignServerId(ReachedServer server) {
+        Standing handshake = server.standing();
         // The same process keeps its ID, unless it was a replica meanwhile and so may have other data.
         if (serverId != null && server.hasServerId(serverId)) {
-            return wasDemoted(server.standing().info()) ? server.derivedServerId(++generatedIdCount) : serverId;
+            return wasDemoted(handshake.info()) ? server.derivedServerId(++generatedIdCount) : serverId;
         }
         String runId = server.runId();
         if (runId != null) {
             return runId;
         }
         // Without a run ID, only an unchanged replication ID (history) shows that this is the same server.
-        boolean sameReplicationId = lastInfo != null
-                && lastInfo.position().history().equals(server.standing().history());
+        boolean sameReplicationId =
+                lastInfo != null && lastInfo.position().history().equals(handshake.history());
         return sameReplicationId && serverId != null ? serverId : "nameless-" + ++generatedIdCount;
     }
 
@@ -176,8 +174,7 @@ final class LastPrimary {
         private boolean resolveMarks(@Nullable ReplicationInfo initialInfo, PositionMark currentMark) {
             // If the server is the same, its current position includes all commands of the lost links. Otherwise only
             // the former primary's final position does.
-            Position upperBound =
-                    sameServerInfo == null || initialInfo == null ? finalPosition : initialInfo.position();
+            Position upperBound = isSameServer() && initialInfo != null ? initialInfo.position() : finalPosition;
             boolean mayBeTooLow = false;
             for (PrimaryLinkHandler old : lostHandlers) {
                 mayBeTooLow |= old.resolveAllMarks(upperBound);
@@ -185,14 +182,18 @@ final class LastPrimary {
             // If another server is the primary now, the position of a command on a dedicated connection is unknown.
             // Otherwise use the next INFO, since the command may have run after the handshake.
             for (PositionMark mark : dedicatedConnectionMarks) {
-                if (sameServerInfo == null && initialInfo != null) {
-                    mark.resolve(null);
+                if (!isSameServer() && initialInfo != null) {
+                    mark.resolveAsUnknown();
                 } else {
                     currentMark.whenResolved(() -> mark.resolveFrom(currentMark));
                 }
             }
             nextPrimaryMarks.forEach(mark -> currentMark.whenResolved(() -> mark.resolveFrom(currentMark)));
             return mayBeTooLow;
+        }
+
+        private boolean isSameServer() {
+            return sameServerInfo != null;
         }
     }
 }

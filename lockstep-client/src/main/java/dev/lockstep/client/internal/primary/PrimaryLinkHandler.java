@@ -240,11 +240,9 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
             return;
         }
         boolean urgent = positionNeeded;
-        // Append an INFO if it is requested or due, or during eager tracking. Otherwise set a timer, in case no
-        // further batch comes.
-        if (infoRequested
-                || (urgent ? isInfoDue(nowNanos - lastInfoAtNanos) : nowNanos - lastInfoAtNanos >= LAZY_INTERVAL_NANOS)
-                || nowNanos - eagerUntilNanos < 0) {
+        long sinceInfoNanos = nowNanos - lastInfoAtNanos;
+        boolean due = urgent ? isInfoDue(sinceInfoNanos) : sinceInfoNanos >= LAZY_INTERVAL_NANOS;
+        if (infoRequested || due || isTrackingEagerly(nowNanos)) {
             lastInfoAtNanos = nowNanos;
             commandsSinceInfo = 0;
             infoRequested = false;
@@ -285,6 +283,10 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
     private boolean isInfoDue(long elapsedNanos) {
         return elapsedNanos >= QUIET_INTERVAL_NANOS
                 || (elapsedNanos >= BUSY_INTERVAL_NANOS && commandsSinceInfo >= BUSY_COMMANDS);
+    }
+
+    private boolean isTrackingEagerly(long nowNanos) {
+        return nowNanos - eagerUntilNanos < 0;
     }
 
     @Override

@@ -84,8 +84,7 @@ final class PrimaryOpener {
 
     private @Nullable String verifyServer(ReachedServer server) {
         openedAtNanos = shard.scheduler.nowNanos();
-        // true: the server must be the topology's primary.
-        return shard.verifyServer(server, true) ? lastPrimary.assignServerId(server) : null;
+        return shard.verifyServer(server, /* asPrimary= */ true) ? lastPrimary.assignServerId(server) : null;
     }
 
     /** Records the topology's primary. Returns whether it is new, and differs from the link's server. */

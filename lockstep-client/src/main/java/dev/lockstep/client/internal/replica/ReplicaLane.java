@@ -155,7 +155,10 @@ final class ReplicaLane {
     /** Why the replica does not catch up, for the message of an exception; empty if no reason is known. */
     String lagReason() {
         ReplicationInfo info = latestInfo();
-        return info == null ? "it does not answer" : info.linkUp() ? "" : "its link to the primary is down";
+        if (info == null) {
+            return "it does not answer";
+        }
+        return info.linkUp() ? "" : "its link to the primary is down";
     }
 
     /** Polls the replica's position to confirm writes. Sends one INFO at a time, and backs off while nothing changes. */
