@@ -40,8 +40,8 @@ final class ConnectionSelector {
 
     private final BooleanSupplier isCluster;
     private final AtomicBoolean holdsPermit = new AtomicBoolean();
-    private final StatefulRedisConnection<byte[], byte[]> sharedProxy = newRoutingProxy(false);
-    private final StatefulRedisConnection<byte[], byte[]> dedicatedProxy = newRoutingProxy(true);
+    private final StatefulRedisConnection<byte[], byte[]> sharedProxy = newRoutingProxy(/* mayBlock= */ false);
+    private final StatefulRedisConnection<byte[], byte[]> dedicatedProxy = newRoutingProxy(/* mayBlock= */ true);
     private @Nullable Exclusive<byte[], byte[]> exclusive;
     private boolean inTransaction;
     private boolean databaseSelected;

@@ -71,9 +71,10 @@ record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep
     }
 
     private static Reads fromReadFrom(ReadFrom readFrom) {
-        return FROM_PRIMARY.contains(readFrom)
-                ? Reads.PRIMARY
-                : FROM_REPLICAS.contains(readFrom) ? Reads.REPLICA : Reads.SESSION;
+        if (FROM_PRIMARY.contains(readFrom)) {
+            return Reads.PRIMARY;
+        }
+        return FROM_REPLICAS.contains(readFrom) ? Reads.REPLICA : Reads.SESSION;
     }
 
     /**

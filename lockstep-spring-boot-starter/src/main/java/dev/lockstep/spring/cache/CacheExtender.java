@@ -58,8 +58,8 @@ final class CacheExtender {
         // The second argument of match() says whether to ignore a suffix such as #30m.
         return isAutoConfigured
                 || features.properties.caching().allManagers()
-                || features.databaseNames.match(name, true) != null
-                || features.nearNames.match(name, true) != null;
+                || features.databaseNames.match(name, /* ignoreOptions= */ true) != null
+                || features.nearNames.match(name, /* ignoreOptions= */ true) != null;
     }
 
     /**
@@ -78,7 +78,7 @@ final class CacheExtender {
         try {
             requireNoOverrides(cache);
             return databasePattern == null
-                    ? createOrdinaryCache(cache, nearPattern, false)
+                    ? createOrdinaryCache(cache, nearPattern, /* hasDatabaseCache= */ false)
                     : createDatabaseCache(cache, databasePattern, nearPattern, isTransactionAware);
         } catch (IllegalStateException e) {
             features.addLimitation(propertyOf(databasePattern, nearPattern), name, String.valueOf(e.getMessage()));
@@ -235,8 +235,8 @@ final class CacheExtender {
                                 .writer()
                         : cacheContext.writer(),
                 isCustom ? new WriterProbe(cacheContext.writer(), cacheContext.factory(), cache.getName()) : null,
-                () -> createOrdinaryCache(cache, nearPattern, true),
-                createOrdinaryCache(cache, null, true),
+                () -> createOrdinaryCache(cache, nearPattern, /* hasDatabaseCache= */ true),
+                createOrdinaryCache(cache, null, /* hasDatabaseCache= */ true),
                 managerName,
                 cacheContext.factory().lockstep(),
                 isTransactionAware,

@@ -71,7 +71,8 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
                 || features.nearCaches(nearPattern)
                         .anyMatch(values -> values.stats().misses() > 0)
                 || AnnotatedNames.cacheableNames(managers.operations()).stream()
-                        .anyMatch(name -> nearPattern.equals(features.nearNames.match(name, true)));
+                        .anyMatch(
+                                name -> nearPattern.equals(features.nearNames.match(name, /* ignoreOptions= */ true)));
     }
 
     private void addCaveats(String group, CacheNames names, Map<String, Set<String>> caveats) {
@@ -81,7 +82,8 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
             if (caveat == null
                     && !CacheNames.hasWildcard(pattern)
                     && managers.inactiveReason() == null
-                    && managers.operations().keySet().stream().anyMatch(name -> pattern.equals(names.match(name, true)))
+                    && managers.operations().keySet().stream()
+                            .anyMatch(name -> pattern.equals(names.match(name, /* ignoreOptions= */ true)))
                     && managers.extenderOf(pattern).hasComputedNames) {
                 caveat = "if the manager adds a tenant to this name, use a pattern such as " + pattern + ":*";
             }

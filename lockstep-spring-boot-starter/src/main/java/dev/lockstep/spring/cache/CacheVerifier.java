@@ -145,7 +145,7 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
             CacheReference reference, List<Cache> layers, boolean isDatabase, CacheNames names) {
         Cache redisLayer =
                 layers.stream().filter(RedisCache.class::isInstance).findFirst().orElse(layers.get(0));
-        if (names.match(redisLayer.getName(), true) == null) {
+        if (names.match(redisLayer.getName(), /* ignoreOptions= */ true) == null) {
             return "its manager names it " + redisLayer.getName() + ". Use that name, or a pattern that covers it";
         }
 

@@ -12,19 +12,25 @@ import org.springframework.data.redis.cache.RedisCache;
 /**
  * A {@link LockstepCache} for an application's custom RedisCacheWriter, which performs all writes and decodes all values.
  *
- * <p>The superclass tracks near (in-process) cache entries and outages by Redis key. A {@link WriterProbe} runs the writer against a stub
- * connection to see which key it uses. If the writer changes the key, or needs further commands, the call is <em>untracked</em> and goes to
- * Spring's original cache.
+ * <p>The superclass tracks near (in-process) cache entries and outages by Redis key, so it can serve a call only if it knows the key that
+ * the writer uses. A {@link WriterProbe} finds that key by running the writer against a stub connection.
  */
 final class CustomWriterCache extends LockstepCache {
+
+    private enum Route {
+        /** Through the superclass, with near cache and outage handling. */
+        TRACKED,
+        /** Directly to Spring's original cache. */
+        ORIGINAL
+    }
 
     private final RedisCache original;
     private final WriterProbe probe;
     /** Tracks unreachable shards. Reads of their keys count as misses, and changed keys are deleted once the shard is back. */
     private final OutageTracker outages;
-    /** Called for each untracked call, to warn that the configured features do not apply. */
+    /** Warns that the configured features do not apply to this cache. */
     private final Runnable warnUntracked;
-    /** Whether a database cache (lockstep-readthrough) has the same name, and may store entries in its own format at these keys. */
+    /** Whether a lockstep-readthrough cache has the same name, and may store entries in a foreign format at these keys. */
     private final boolean hasDatabaseCache;
 
     /** Whether the writer needs the server for a hit, for example to extend the expiry. */
@@ -44,13 +50,29 @@ final class CustomWriterCache extends LockstepCache {
         this.warnUntracked = warnUntracked;
     }
 
-    private boolean isUntracked(Object key) {
+    /** Falls back to the original cache, with a warning, if the writer changes the key or needs further commands. */
+    private Route chooseRoute(Object key) {
         byte[] redisKey = redisKeyOf(key);
         if (!needsServer && Arrays.equals(probe.redisKey(redisKey), redisKey)) {
-            return false;
+            return Route.TRACKED;
         }
         warnUntracked.run();
-        return true;
+        return Route.ORIGINAL;
+    }
+
+    /** The writer decides how loads are synchronized, unless Redis is unreachable or the entry may have a foreign format. */
+    private Route chooseLoadRoute(Object key, byte[] redisKey) {
+        return hasDatabaseCache || outages.isUnavailable(redisKey) ? chooseRoute(key) : Route.ORIGINAL;
+    }
+
+    /** Only the superclass recognises an entry in a foreign format. */
+    private Route chooseAsyncRoute(Object key) {
+        return hasDatabaseCache ? chooseRoute(key) : Route.ORIGINAL;
+    }
+
+    /** Some writers treat an asterisk in a key as a wildcard, and so evict keys that the superclass does not know. */
+    private Route chooseEvictionRoute(Object key) {
+        return convertKey(key).contains("*") ? Route.ORIGINAL : chooseRoute(key);
     }
 
     @Override
@@ -72,24 +94,19 @@ final class CustomWriterCache extends LockstepCache {
 
     @Override
     boolean removeOnce(byte[] redisKey) {
-        // This cache evicts redisKey through the writer, and ignores the key that it is given.
-        new PinnedKeyCache(this, redisKey).evict("");
+        new PinnedKeyCache(this, redisKey).evictPinnedKey();
         return false; // the writer does not report whether the key existed
     }
 
     @Override
     protected @Nullable Object lookup(Object key) {
-        if (!isUntracked(key)) {
+        if (chooseRoute(key) == Route.TRACKED) {
             return super.lookup(key);
         }
         ValueWrapper found = original.get(key);
         return found == null ? null : toStoreValue(found.get());
     }
 
-    /**
-     * The writer decides how loads are synchronized, unless Redis is unreachable, or the key may hold an entry in a database cache's
-     * format.
-     */
     @Override
     @SuppressWarnings("unchecked")
     public <T> @Nullable T get(Object key, Callable<T> loader) {
@@ -98,16 +115,14 @@ final class CustomWriterCache extends LockstepCache {
             return (T) cached.get();
         }
         byte[] redisKey = redisKeyOf(key);
-        T value = (hasDatabaseCache || outages.isUnavailable(redisKey)) && !isUntracked(key)
-                ? super.get(key, loader)
-                : original.get(key, loader);
+        T value = chooseLoadRoute(key, redisKey) == Route.TRACKED ? super.get(key, loader) : original.get(key, loader);
         evictNear(redisKey);
         return value;
     }
 
     @Override
     public CompletableFuture<ValueWrapper> retrieve(Object key) {
-        if (hasDatabaseCache && !isUntracked(key)) {
+        if (chooseAsyncRoute(key) == Route.TRACKED) {
             return super.retrieve(key);
         }
         return outages.tryBypassRead(redisKeyOf(key))
@@ -117,7 +132,7 @@ final class CustomWriterCache extends LockstepCache {
 
     @Override
     public <T> CompletableFuture<T> retrieve(Object key, Supplier<CompletableFuture<T>> loader) {
-        if (hasDatabaseCache && !isUntracked(key)) {
+        if (chooseAsyncRoute(key) == Route.TRACKED) {
             return super.retrieve(key, loader);
         }
         return outages.tryBypassRead(redisKeyOf(key)) ? loader.get() : original.retrieve(key, loader);
@@ -125,12 +140,12 @@ final class CustomWriterCache extends LockstepCache {
 
     @Override
     public void put(Object key, @Nullable Object value) {
-        applyChange(isUntracked(key), () -> original.put(key, value), () -> super.put(key, value));
+        applyChange(chooseRoute(key), () -> original.put(key, value), () -> super.put(key, value));
     }
 
     @Override
     public void evict(Object key) {
-        applyChange(mayEvictOthers(key), () -> original.evict(key), () -> super.evict(key));
+        applyChange(chooseEvictionRoute(key), () -> original.evict(key), () -> super.evict(key));
     }
 
     @Override
@@ -138,34 +153,26 @@ final class CustomWriterCache extends LockstepCache {
         boolean[] removed = {false};
         byte[] redisKey = redisKeyOf(key);
         Runnable eviction = () -> removed[0] = original.evictIfPresent(key);
-        applyChange(mayEvictOthers(key), eviction, () -> outages.write(scope(), redisKey, eviction));
+        applyChange(chooseEvictionRoute(key), eviction, () -> outages.write(scope(), redisKey, eviction));
         evictNear(redisKey);
         return removed[0];
     }
 
-    /** Whether evicting this key may affect other Redis keys. Some writers treat an asterisk in a key as a wildcard. */
-    private boolean mayEvictOthers(Object key) {
-        return convertKey(key).contains("*") || isUntracked(key);
-    }
-
     @Override
     public void clear() {
-        applyChange(isUntracked("*"), original::clear, super::clear);
+        applyChange(chooseRoute("*"), original::clear, super::clear);
     }
 
     @Override
     public boolean invalidate() {
-        applyChange(
-                isUntracked("*") || !outages.isUnavailable(redisKeyOf("*")), original::invalidate, super::invalidate);
+        boolean deferUntilReachable = chooseRoute("*") == Route.TRACKED && outages.isUnavailable(redisKeyOf("*"));
+        applyChange(deferUntilReachable ? Route.TRACKED : Route.ORIGINAL, original::invalidate, super::invalidate);
         return false;
     }
 
-    /**
-     * Runs a change either directly on Spring's original cache, or with outage tracking. A direct change may affect unknown keys, so it
-     * drops all near-cache entries under this thread's key prefix (the "scope").
-     */
-    private void applyChange(boolean isDirect, Runnable direct, Runnable tracked) {
-        if (isDirect) {
+    /** A change of the original cache may affect unknown keys, so it drops all near-cache entries under this thread's key prefix. */
+    private void applyChange(Route route, Runnable direct, Runnable tracked) {
+        if (route == Route.ORIGINAL) {
             direct.run();
             evictAllNear(scope());
         } else {

@@ -17,7 +17,7 @@ import org.springframework.util.ReflectionUtils;
 /**
  * Evicts cache keys within transactions that Spring does not manage, such as those of a routing DataSource.
  *
- * <p>Spring does not report their commit, so each eviction immediately takes the keys' database locks, which stop readers from caching
+ * <p>Spring does not report their commit, so each eviction immediately locks its keys in the database, which stops readers from caching
  * those keys until the transaction ends. Evictions without a lock are repeated after the transaction. That includes all evictions from
  * soon-equal (eventually consistent) caches and from Spring's plain caches.
  */
@@ -70,13 +70,16 @@ final class ExternalTransactions implements AutoCloseable {
                 locked |= lock(transaction, cache, eviction);
             }
         }
-        // plainEviction() removes the entry of Spring's plain cache of the same name. No lock protects that entry, so
-        // this part is always repeated.
         if (!locked || eviction.plainEviction() != null) {
-            Eviction unprotected = locked ? new Eviction(List.of(), null, eviction.plainEviction()) : eviction;
+            Eviction unprotected = locked ? onlyOfPlainCache(eviction) : eviction;
             transactions.forEach(transaction -> postCommitEvictions.add(transaction, cache, unprotected));
         }
         return locked;
+    }
+
+    /** The part that evicts from Spring's plain cache of the same name, whose entries no lock protects. */
+    private static Eviction onlyOfPlainCache(Eviction eviction) {
+        return new Eviction(/* namespaces= */ List.of(), /* keys= */ null, eviction.plainEviction());
     }
 
     private boolean lock(Connection transaction, DatabaseCache cache, Eviction eviction) {
@@ -86,12 +89,7 @@ final class ExternalTransactions implements AutoCloseable {
             return source.lockAndEvict(transaction, changes);
         } catch (SQLException e) {
             postCommitEvictions.add(transaction, cache, eviction); // the application may commit all the same
-            // Do not fail if the transaction is already aborted, or if the user of another schema may not access
-            // Lockstep's lock table.
-            if (SQLSTATE_ABORTED.equals(e.getSQLState())
-                    || (e.getCause() instanceof SQLException cause
-                            && cause.getErrorCode() == TABLE_ACCESS_DENIED
-                            && !source.isDefaultSchema(transaction))) {
+            if (SQLSTATE_ABORTED.equals(e.getSQLState()) || isLockTableDeniedToOtherSchema(e, transaction)) {
                 return false;
             }
             throw new DataAccessResourceFailureException(
@@ -101,23 +99,31 @@ final class ExternalTransactions implements AutoCloseable {
         }
     }
 
+    private boolean isLockTableDeniedToOtherSchema(SQLException failure, Connection transaction) {
+        return failure.getCause() instanceof SQLException cause
+                && cause.getErrorCode() == TABLE_ACCESS_DENIED
+                && !source.isDefaultSchema(transaction);
+    }
+
     private List<Connection> currentTransactions() {
         if (isRouterTransactionActive() && source.boundConnection() == null) {
             registerRoutedConnection();
         }
-        // If the pool defaults to autocommit and Spring manages nothing here, any connection without autocommit is in
-        // a transaction. Otherwise such a connection may be idle or suspended, so use only enlisted connections: those
-        // that were already in a transaction when they were handed out.
-        return source.defaultAutocommit
-                        && source.boundConnection() == null
-                        && !TransactionSynchronizationManager.isSynchronizationActive()
-                ? source.openConnections.all().stream()
-                        .filter(OpenConnections::isInTransaction)
-                        .toList()
-                : source.openConnections.enlisted();
+        if (source.defaultAutocommit && !isSpringManagingThread()) {
+            return source.openConnections.all().stream()
+                    .filter(OpenConnections::isInTransaction)
+                    .toList();
+        }
+        // Here a connection without autocommit may be idle or suspended. Only those count that were already in a
+        // transaction when the DataSource handed them out.
+        return source.openConnections.enlisted();
     }
 
-    /** Registers the connection of the router's transaction, which may not have been requested or observed yet. */
+    private boolean isSpringManagingThread() {
+        return source.boundConnection() != null || TransactionSynchronizationManager.isSynchronizationActive();
+    }
+
+    /** Registers the connection of the routing DataSource's transaction, which may not have been requested or observed yet. */
     private void registerRoutedConnection() {
         DataSource router = source.routes.thirdPartyRouter();
         if (router == null) {
@@ -126,10 +132,9 @@ final class ExternalTransactions implements AutoCloseable {
         try {
             Connection connection = router.getConnection();
             connection.close();
-            // A connection that survives close() belongs to the transaction. Add it as unwatched (not proxied) and
-            // enlisted.
-            if (!connection.isClosed() && !connection.getAutoCommit()) {
-                source.openConnections.add(connection, false, true);
+            boolean keptOpenByTransaction = !connection.isClosed() && !connection.getAutoCommit();
+            if (keptOpenByTransaction) {
+                source.openConnections.add(connection, /* isWatched= */ false, /* isEnlisted= */ true);
             }
         } catch (SQLException | RuntimeException e) {
             log.debug("The router has no connection for this thread, and so no transaction", e);

@@ -17,20 +17,26 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  */
 final class LoadConnections {
 
+    /** The transaction in which the load runs. */
+    private enum Transaction {
+        NONE,
+        /** A new one for each run. */
+        OWN,
+        /** The caller's, so the load cannot be retried on another connection. */
+        CALLERS
+    }
+
     /** Queries which server each connection leads to, and accumulates the outcome for this load. */
     final PrimaryCheck check;
 
     private final DatabaseCache cache;
-    private final boolean requiresNew;
+    private final Transaction transaction;
 
     /** Whether the caller must get the primary's answer. */
     final boolean requiresPrimary;
 
     /** Whether the application chooses a server for each transaction. */
     private final boolean routed;
-
-    /** Whether the load runs in its caller's transaction, and so cannot be retried on another connection. */
-    private final boolean inCallersTransaction;
 
     /** Connections on which the check began a transaction, to make a proxy route them to the primary. */
     private final Set<Connection> pinnedConnections = Collections.newSetFromMap(new IdentityHashMap<>(2));
@@ -41,15 +47,18 @@ final class LoadConnections {
     /** @param requiresNew whether the load suspends the caller's transaction for one of its own */
     LoadConnections(DatabaseCache cache, ValueSource source, boolean requiresNew) {
         this.cache = cache;
-        this.requiresNew = requiresNew;
         requiresPrimary = cache.isNeverOlder();
         routed = source.hasOtherServers();
-        inCallersTransaction = !requiresNew && TransactionSynchronizationManager.isActualTransactionActive();
-        // The argument says whether connections to replicas are acceptable.
-        check = source.caches().checkConnections(routed || !requiresPrimary);
+        transaction = requiresNew ? Transaction.OWN : inheritedTransaction();
+        boolean acceptsReplicas = routed || !requiresPrimary;
+        check = source.caches().checkConnections(acceptsReplicas);
         if (requiresPrimary) {
             check.awaitPrimary();
         }
+    }
+
+    private static Transaction inheritedTransaction() {
+        return TransactionSynchronizationManager.isActualTransactionActive() ? Transaction.CALLERS : Transaction.NONE;
     }
 
     /**
@@ -81,7 +90,7 @@ final class LoadConnections {
     void checkIfUnverified(Connection held) {
         if (requiresPrimary && !routed && !check.isKnownAtPrimary(held)) {
             // Called for its side effect: it records the connection's server in check.outcome().
-            check.mayKeep(held, false);
+            check.mayKeep(held, /* predatesLookup= */ false);
         }
     }
 
@@ -98,33 +107,48 @@ final class LoadConnections {
      */
     boolean needsRetry(boolean failed) {
         PrimaryCheck.Outcome outcome = check.outcome();
-        boolean unsure = outcome == PrimaryCheck.Outcome.UNSURE;
-        // If the primary is not required, only count a replica's answer (answeredByReplica updates a meter).
+        boolean serverUnknown = outcome == PrimaryCheck.Outcome.UNSURE;
+        boolean answeredByNonPrimary = !serverUnknown && outcome != PrimaryCheck.Outcome.PRIMARY;
         if (!requiresPrimary) {
-            if (!unsure && outcome != PrimaryCheck.Outcome.PRIMARY) {
-                cache.readThrough().answeredByReplica();
+            if (answeredByNonPrimary) {
+                countReplicaAnswer();
             }
             return false;
         }
-        // Retry after each aborted connection, but only once if the server is unknown.
-        if ((discarded || (unsure && !failed && !retriedWhenUnsure)) && canRunAgain()) {
-            retriedWhenUnsure |= !discarded;
-            return true;
+
+        if (discarded) {
+            if (tryPrepareRetry()) {
+                return true;
+            }
+            acceptStaleResultOrThrow();
+        } else if (outcome == PrimaryCheck.Outcome.NO_PRIMARY) {
+            acceptStaleResultOrThrow();
+        } else if (answeredByNonPrimary) {
+            countReplicaAnswer(); // the application has chosen that replica
+        } else if (serverUnknown && !failed) {
+            if (!retriedWhenUnsure && tryPrepareRetry()) {
+                retriedWhenUnsure = true;
+                return true;
+            }
+            countReplicaAnswer();
         }
-        // No retry is left. Fail, unless the application's routing, transaction or settings allow another server.
-        if ((discarded || outcome == PrimaryCheck.Outcome.NO_PRIMARY)
-                && !routed
-                && !inCallersTransaction
-                && !cache.group.settings.replicas()) {
+        return false;
+    }
+
+    private void acceptStaleResultOrThrow() {
+        boolean applicationChoseServer = routed || transaction == Transaction.CALLERS;
+        boolean settingsAllowReplicas = cache.group.settings.replicas();
+        if (!applicationChoseServer && !settingsAllowReplicas) {
             throw new DataAccessResourceFailureException("A value of the cache " + cache.getName()
                     + " was loaded from a replica or a former primary, and may be old. Expected the primary, but no connection"
                     + " to it can be had. During a switchover, try again. Otherwise let the DataSource lead to a server that takes writes, or accept old values by "
                     + cache.group.propertyPrefix() + ".replicas=true");
         }
-        if (discarded || (outcome != PrimaryCheck.Outcome.PRIMARY && !(unsure && failed))) {
-            cache.readThrough().answeredByReplica();
-        }
-        return false;
+        countReplicaAnswer();
+    }
+
+    private void countReplicaAnswer() {
+        cache.readThrough().answeredByReplica();
     }
 
     void restart() {
@@ -133,8 +157,12 @@ final class LoadConnections {
     }
 
     /** Clears MyBatis's session cache, and returns whether a second run would query again. JPA would return the first run's entities. */
-    private boolean canRunAgain() {
+    private boolean tryPrepareRetry() {
         FirstLevelCaches.clearMyBatis();
-        return !inCallersTransaction && (requiresNew || FirstLevelCaches.isJpaContextEmpty());
+        return switch (transaction) {
+            case OWN -> true;
+            case CALLERS -> false;
+            case NONE -> FirstLevelCaches.isJpaContextEmpty();
+        };
     }
 }

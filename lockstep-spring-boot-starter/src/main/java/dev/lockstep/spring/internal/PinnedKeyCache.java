@@ -12,6 +12,10 @@ public final class PinnedKeyCache extends RedisCache {
         this.redisKey = redisKey;
     }
 
+    public void evictPinnedKey() {
+        evict("");
+    }
+
     @Override
     protected String createCacheKey(Object key) {
         return "";
