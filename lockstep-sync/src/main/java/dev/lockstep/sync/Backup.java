@@ -63,8 +63,9 @@ public final class Backup {
     }
 
     /**
-     * The retention period of moments. It is stored in the folder; a new folder defaults to 7 days. The two latest snapshots and their
-     * writes are always kept. So is the moment before the source's largest key loss, until {@link #release} is called.
+     * How long moments stay restorable. It is stored in the folder; a new folder defaults to 7 days. The two latest snapshots and their
+     * writes are always kept. If the source loses many keys, the moment before its largest loss is <em>pinned</em>: kept until
+     * {@link #release} is called.
      */
     public Backup keep(Duration time) {
         return with(next -> next.retention = requireAtLeastOneSecond(time));
@@ -76,7 +77,7 @@ public final class Backup {
     }
 
     /**
-     * How far the uploads made by the {@link #after} program may lag; an hour if not set. Files are closed for upload after two thirds of
+     * How far the uploads made by the {@link #after} program may lag; an hour if not set. Files are finished for upload after two thirds of
      * that time.
      */
     public Backup uploadLag(Duration time) {
@@ -96,15 +97,16 @@ public final class Backup {
     }
 
     /**
-     * Compresses each closed file with gzip. Redis cannot load such files directly, but {@link Restore#into} decompresses them. Off if not
-     * set.
+     * Compresses each finished file with gzip. Redis cannot load such files directly, but {@link Restore#into} decompresses them. Off if
+     * not set.
      */
     public Backup pack(boolean pack) {
         return with(next -> next.compresses = pack);
     }
 
     /**
-     * Runs a program, typically an upload, for each closed file. It runs in the backup folder, without a shell, and is retried if it fails.
+     * Runs a program, typically an upload, for each finished file. It runs in the backup folder, without a shell, and is retried if it
+     * fails.
      *
      * @param command the program and its arguments; the file's relative path is appended
      */
@@ -112,17 +114,17 @@ public final class Backup {
         return with(next -> next.uploadCommand = List.copyOf(command));
     }
 
-    /** As {@link SyncSettings#ignoreSourceMemory}. */
+    /** Starts even if the replication backlog would fill the source's {@code maxmemory}; see {@link SyncSettings#ignoreSourceMemory}. */
     public Backup ignoreSourceMemory(boolean ignore) {
         return with(next -> next.ignoresSourceMemory = ignore);
     }
 
-    /** As {@link SyncSettings#psyncCommand(String)}. */
+    /** The name of PSYNC, if the source has renamed it; see {@link SyncSettings#psyncCommand(String)}. */
     public Backup psyncCommand(String name) {
         return with(next -> next.psyncName = next.psyncName.with(name));
     }
 
-    /** As {@link SyncSettings#psyncCommand(NodeAddress, String)}. */
+    /** The name of PSYNC at one node; see {@link SyncSettings#psyncCommand(NodeAddress, String)}. */
     public Backup psyncCommand(NodeAddress node, String name) {
         return with(next -> next.psyncName = next.psyncName.with(node, name));
     }
@@ -142,7 +144,7 @@ public final class Backup {
      * @throws SyncException if the source refuses PSYNC, or the folder is in use or has other content
      */
     public void run() throws InterruptedException {
-        backUp(false);
+        backUp(/* once= */ false);
     }
 
     /**
@@ -151,7 +153,7 @@ public final class Backup {
      * @throws SyncException also if the backup stalls for five minutes, or the {@link #after} program fails
      */
     public BackupState once() throws InterruptedException {
-        backUp(true);
+        backUp(/* once= */ true);
         return BackupState.of(folder);
     }
 
@@ -173,7 +175,7 @@ public final class Backup {
      * Unpins a {@linkplain BackupListing.Incident#pinned pinned} moment, so that it expires normally. Contacts no server, and is safe while
      * a backup runs.
      *
-     * @throws SyncException if no incident has a moment of this name
+     * @throws SyncException if no recorded loss of keys has a moment of this name
      */
     public static void release(Path folder, String name) {
         try {

@@ -49,9 +49,13 @@ public record FileCheck(
         if (!damage.isEmpty()) {
             return Verdict.DAMAGED;
         }
-        return backup.map(state -> state.latest().isEmpty()
-                        ? Verdict.EMPTY
-                        : state.gaps().isEmpty() ? Verdict.SOUND : Verdict.GAPS)
-                .orElse(Verdict.SOUND);
+        return backup.map(FileCheck::verdictOf).orElse(Verdict.SOUND);
+    }
+
+    private static Verdict verdictOf(BackupState state) {
+        if (state.latest().isEmpty()) {
+            return Verdict.EMPTY;
+        }
+        return state.gaps().isEmpty() ? Verdict.SOUND : Verdict.GAPS;
     }
 }

@@ -46,8 +46,7 @@ public final class Load {
      * @param asOfMillis if present, each key gets the TTL that it had at this past epoch time
      */
     static Load of(LoadSource source, Deployment target, OptionalLong asOfMillis) {
-        // true: the files are the shards of one backup.
-        return of(source, target, new LoadOptions(asOfMillis, true, false, false, false));
+        return of(source, target, LoadOptions.forBackup(asOfMillis));
     }
 
     private static Load of(LoadSource source, Deployment target, LoadOptions loadOptions) {
@@ -86,12 +85,7 @@ public final class Load {
 
         /** @throws IllegalArgumentException if its URI names a database */
         public Load to(Deployment target) {
-            return of(
-                    LoadSource.fromPaths(paths),
-                    target,
-                    // Keys keep their expiry times. The files under a single path may be the shards of one backup. The
-                    // three false arguments turn off salvage, eviction and ignoring the target's memory.
-                    new LoadOptions(OptionalLong.empty(), paths.size() == 1, false, false, false));
+            return of(LoadSource.fromPaths(paths), target, LoadOptions.forPaths(paths));
         }
     }
 
@@ -149,12 +143,11 @@ public final class Load {
      * @throws InterruptedException if the thread is interrupted; the listener is warned if the target holds a part of the data
      */
     public LoadResult run() throws InterruptedException {
-        // The last argument says whether the data is written.
-        return new LoadRun(options, loadOptions, listener).run(source, target, true);
+        return new LoadRun(options, loadOptions, listener).run(source, target, /* writesData= */ true);
     }
 
     /** A dry run of {@link #run}: changes no data, but holds the lease that keeps other loads and copies out of the target. */
     public LoadResult check() throws InterruptedException {
-        return new LoadRun(options, loadOptions, listener).run(source, target, false);
+        return new LoadRun(options, loadOptions, listener).run(source, target, /* writesData= */ false);
     }
 }

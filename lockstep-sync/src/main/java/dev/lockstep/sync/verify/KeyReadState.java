@@ -159,14 +159,12 @@ final class KeyReadState<E extends ElementSink> {
     private ContentReader newContentReader(String typeName, ServerTraits traits, ElementSink sink) {
         ContentSize size = ContentSize.of(length, bytes);
         ElementHasher hasher = new ElementHasher(hashKey, sink);
-        // The first flag says whether elements are pairs (member and score, or field and value). The second says
-        // whether field TTLs are read. Unknown types are compared by their DUMP payload.
         return switch (typeName) {
             case "string" -> new StringContentReader(key, hasher);
-            case "list" -> new OrderedContentReader(key, false, size, hasher);
-            case "set" -> new UnorderedContentReader(key, false, false, size, hasher);
-            case "hash" -> new UnorderedContentReader(key, true, traits.fieldExpiry(), size, hasher);
-            case "zset" -> new OrderedContentReader(key, true, size, hasher);
+            case "list" -> OrderedContentReader.ofList(key, size, hasher);
+            case "set" -> UnorderedContentReader.ofSet(key, size, hasher);
+            case "hash" -> UnorderedContentReader.ofHash(key, traits.fieldExpiry(), size, hasher);
+            case "zset" -> OrderedContentReader.ofSortedSet(key, size, hasher);
             case "stream" -> new StreamContentReader(key, traits, size, hasher);
             default -> {
                 isTooLarge = size.bytes() > OpaqueContentReader.MAX_BYTES;

@@ -14,9 +14,17 @@ final class OrderedContentReader extends ContentReader {
     /** The first rank that was not asked for. */
     private long nextRank;
 
-    OrderedContentReader(byte[] key, boolean sortedSet, ContentSize size, ElementHasher hasher) {
+    private OrderedContentReader(byte[] key, boolean sortedSet, ContentSize size, ElementHasher hasher) {
         super(key, size, hasher);
         this.sortedSet = sortedSet;
+    }
+
+    static OrderedContentReader ofList(byte[] key, ContentSize size, ElementHasher hasher) {
+        return new OrderedContentReader(key, false, size, hasher);
+    }
+
+    static OrderedContentReader ofSortedSet(byte[] key, ContentSize size, ElementHasher hasher) {
+        return new OrderedContentReader(key, true, size, hasher);
     }
 
     @Override

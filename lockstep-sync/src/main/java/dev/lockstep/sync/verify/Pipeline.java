@@ -57,9 +57,8 @@ final class Pipeline {
     }
 
     private void sendPage() throws InterruptedException {
-        // Limits the unanswered pages to the number that the server can process in one round trip, by waiting for the
-        // page just before that window.
-        int pageToAwait = sent.size() - 1 - ReadAhead.pagesPerRoundTrip(node.roundTripTime());
+        int maxUnansweredPages = ReadAhead.pagesPerRoundTrip(node.roundTripTime());
+        int pageToAwait = sent.size() - 1 - maxUnansweredPages;
         if (pageToAwait >= 0) {
             await(pageToAwait);
         }

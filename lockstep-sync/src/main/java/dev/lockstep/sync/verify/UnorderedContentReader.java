@@ -28,12 +28,20 @@ final class UnorderedContentReader extends ContentReader {
     private List<byte[]> fieldsAwaitingExpiry = new ArrayList<>();
 
     /** @param readsFieldExpiry whether to ask when fields expire */
-    UnorderedContentReader(
+    private UnorderedContentReader(
             byte[] key, boolean isHash, boolean readsFieldExpiry, ContentSize size, ElementHasher hasher) {
         super(key, size, hasher);
         this.isHash = isHash;
         this.readsFieldExpiry = isHash && readsFieldExpiry;
         this.small = size.isSmall();
+    }
+
+    static UnorderedContentReader ofSet(byte[] key, ContentSize size, ElementHasher hasher) {
+        return new UnorderedContentReader(key, false, false, size, hasher);
+    }
+
+    static UnorderedContentReader ofHash(byte[] key, boolean readsFieldExpiry, ContentSize size, ElementHasher hasher) {
+        return new UnorderedContentReader(key, true, readsFieldExpiry, size, hasher);
     }
 
     @Override

@@ -145,10 +145,10 @@ public final class Verify {
     }
 
     /**
-     * Declares the losses that the copy was allowed, with the values of {@link dev.lockstep.sync.SyncSettings#lose}. With
-     * {@code field-expiry}, the expiry times of hash fields are not compared. The other values have no effect here.
+     * Ignores the parts of values that the copy was told to drop by {@link dev.lockstep.sync.SyncSettings#lose}. With {@code field-expiry},
+     * the expiry times of hash fields are not compared. The other names have no effect here.
      *
-     * @throws IllegalArgumentException if a value is not the name of a loss
+     * @throws IllegalArgumentException if a name is unknown
      */
     public Verify lose(String... features) {
         comparesFieldExpiry = !Arrays.stream(features).map(Loss::named).toList().contains(Loss.FIELD_EXPIRY);
@@ -169,7 +169,7 @@ public final class Verify {
     }
 
     /**
-     * How many differing keys, and how many unsettled ones, the result names at most; 100 if not set. All are counted.
+     * Limits the lists of differing keys and of unsettled keys in the result; 100 if not set. All are counted.
      *
      * @throws IllegalArgumentException if it is negative
      */

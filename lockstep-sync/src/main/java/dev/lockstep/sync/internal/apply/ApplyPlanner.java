@@ -55,6 +55,15 @@ public final class ApplyPlanner {
     private static final byte[] METADATA_PREFIX = MetadataKeys.prefixBytes();
     private static final int XCLAIM_FIRST_ID_INDEX = 5;
 
+    /** Which side is older than Redis 7.0, whose XCLAIM keeps a deleted entry pending. Later versions drop the entry. */
+    public enum LegacyXclaim {
+        NEITHER,
+        /** An empty reply of the target reveals that it has dropped an entry that the source kept. */
+        SOURCE,
+        /** The target's reply reveals a deleted entry only without JUSTID. */
+        TARGET_ONLY
+    }
+
     private final TargetCapabilities target;
     private final CommandAdapter adapter;
     private final KeySelection selection;
@@ -67,8 +76,7 @@ public final class ApplyPlanner {
     private ArrivalTimes.Part lastArrival = new ArrivalTimes.Part(0, OptionalLong.empty());
 
     private boolean delaysExpiry;
-    private boolean sourceClaimsDeletedEntries;
-    private boolean stripsJustId;
+    private LegacyXclaim legacyXclaim = LegacyXclaim.NEITHER;
     private Supplier<List<String>> extraMetadataKeys = List::of;
 
     /**
@@ -94,27 +102,15 @@ public final class ApplyPlanner {
         extraMetadataKeys = keys;
     }
 
-    /**
-     * Call this if the source is older than Redis 7.0. Its XCLAIM keeps a deleted entry pending, while later versions drop the entry and
-     * return an empty reply. An empty reply then reveals a difference.
-     */
-    public void expectClaimsOfDeletedEntries() {
-        sourceClaimsDeletedEntries = true;
-    }
-
-    /**
-     * Call this if the target is older than Redis 7.0 and the source is not. The target's XCLAIM then keeps a deleted entry pending. Its
-     * reply reveals that difference only if JUSTID is removed.
-     */
-    public void stripJustIdFromClaims() {
-        stripsJustId = true;
+    public void setLegacyXclaim(LegacyXclaim side) {
+        legacyXclaim = side;
     }
 
     public boolean delaysExpiry() {
         return delaysExpiry;
     }
 
-    /** Handles commands that sync or the target does not know. */
+    /** Handles a command that cannot be replayed, by copying its keys again from the source. */
     @FunctionalInterface
     public interface UnknownCommandHandler {
         /** Returns whether it has handled the command, which is then skipped. */
@@ -135,7 +131,7 @@ public final class ApplyPlanner {
         return new PlanBuilder(unit, unknownCommands).build(sentAtMillis);
     }
 
-    /** Whether it is unknown when the source sent the last planned unit, because it was delayed before it arrived. */
+    /** Whether the last planned unit has no arrival time that approximates when the source ran it. */
     public boolean isSendTimeUnknown() {
         return lastArrival.arrivalMillis().isEmpty();
     }
@@ -169,11 +165,8 @@ public final class ApplyPlanner {
             for (int i = 0; i < unit.commandCount(); i++) {
                 database = unit.database(i);
                 if (renamesFromMetadataKey(unit.command(i)) || computesFromMetadataKeys(unit.command(i))) {
-                    // The target lacks this command's input. Treating the command as unknown lets the handler copy its
-                    // keys again from the source.
-                    visit(new CommandEffect.Unknown(
-                            unit.command(i),
-                            unit.command(i).name() + " takes its value from a key that is not copied"));
+                    recopyKeysOrStop(
+                            unit.command(i), unit.command(i).name() + " takes its value from a key that is not copied");
                     continue;
                 }
                 CommandFilter.Result filtered = CommandFilter.filter(unit.command(i), database, selection);
@@ -183,10 +176,12 @@ public final class ApplyPlanner {
                 // Null arguments mean that the whole command was filtered out.
                 if (filtered.args() != null) {
                     mayExistAlready = filtered.mayExistAlready();
-                    CommandEffect effect = filtered.needsRecopy()
-                            ? new CommandEffect.Unknown(filtered.args(), "only one of the command's keys is copied")
-                            : adapter.effectOf(filtered.args(), database, sentAtMillis);
-                    effect.accept(this);
+                    if (filtered.needsRecopy()) {
+                        recopyKeysOrStop(filtered.args(), "only one of the command's keys is copied");
+                    } else {
+                        adapter.effectOf(filtered.args(), database, sentAtMillis)
+                                .accept(this);
+                    }
                 }
             }
             endSlotLocalStep();
@@ -205,12 +200,11 @@ public final class ApplyPlanner {
                     && selection.selectsUserKey(new DatabaseKey(database, args.view(2)));
         }
 
-        /**
-         * Whether an upstream copy runs a command such as ZUNIONSTORE on temporary copies of its inputs, which are metadata keys. Always
-         * false if keys are mapped, because a mapping replaces every excluded key with a placeholder that also looks like a metadata key.
-         */
+        /** Whether an upstream copy runs a command such as ZUNIONSTORE on temporary copies of its inputs, which are metadata keys. */
         private boolean computesFromMetadataKeys(RespCommand args) {
-            if (database != 0 || !unit.isTransaction() || !selection.mapping().isIdentity()) {
+            // A key mapping gives excluded keys the metadata prefix, so the prefix then proves nothing.
+            boolean prefixIsAmbiguous = !selection.mapping().isIdentity();
+            if (database != 0 || !unit.isTransaction() || prefixIsAmbiguous) {
                 return false;
             }
             ReplicatedCommand command = ReplicatedCommand.of(args);
@@ -223,10 +217,10 @@ public final class ApplyPlanner {
         @Override
         public void visit(CommandEffect.SingleSlot effect) {
             SlotCommand command = effect.command();
-            if (sourceClaimsDeletedEntries && command.type() == ReplicatedCommand.XCLAIM) {
-                add(command, ExpectedReply.NON_EMPTY);
-            } else if (stripsJustId && command.type() == ReplicatedCommand.XCLAIM) {
-                add(withoutJustId(command), ExpectedReply.NON_EMPTY);
+            if (legacyXclaim != LegacyXclaim.NEITHER && command.type() == ReplicatedCommand.XCLAIM) {
+                add(
+                        legacyXclaim == LegacyXclaim.TARGET_ONLY ? withoutJustId(command) : command,
+                        ExpectedReply.NON_EMPTY);
             } else {
                 add(command, mayExistAlready ? ExpectedReply.ANY : command.expectedReply());
             }
@@ -283,14 +277,19 @@ public final class ApplyPlanner {
 
         @Override
         public void visit(CommandEffect.Unknown unknown) throws RetryLaterException, InterruptedException {
-            if (!unknownCommands.tryHandle(database, unknown.args())) {
-                throw streamStopped(unknown.reason(), "");
-            }
+            recopyKeysOrStop(unknown.args(), unknown.reason());
         }
 
         @Override
         public void visit(CommandEffect.Refused refused) {
             throw streamStopped(refused.reason(), refused.resumable() ? ". The copy then continues from here" : "");
+        }
+
+        private void recopyKeysOrStop(RespCommand command, String reason)
+                throws RetryLaterException, InterruptedException {
+            if (!unknownCommands.tryHandle(database, command)) {
+                throw streamStopped(reason, "");
+            }
         }
 
         private void endSlotLocalStep() {
@@ -330,9 +329,9 @@ public final class ApplyPlanner {
                 return;
             }
             SlotCommand written = command.type() == ReplicatedCommand.RESTORE ? withConvertedPayload(command) : command;
-            written = delaysExpiry && !FIELD_EXPIRY_COMMANDS.contains(command.type())
-                    ? written.withDelayedExpiry(ExpiryGrace.GRACE_MILLIS)
-                    : written;
+            if (delaysExpiry && !FIELD_EXPIRY_COMMANDS.contains(command.type())) {
+                written = written.withDelayedExpiry(ExpiryGrace.GRACE_MILLIS);
+            }
             TargetCommand planned = new TargetCommand(database, written.args(), expected);
             if (commandsBySlot.isEmpty()) {
                 commandsBySlot = Collections.singletonMap(command.slot(), List.of(planned));

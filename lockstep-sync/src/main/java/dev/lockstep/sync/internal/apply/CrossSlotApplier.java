@@ -36,14 +36,17 @@ public final class CrossSlotApplier {
      * checkpoints show which parts are done, and the remaining parts still find their input.
      *
      * An input from another slot is copied by DUMP and RESTORE to a temporary key that exists only within the transaction. A reader of the
-     * target may see one part without the other.
-     *
-     * Every TargetCommand here is for database 0, the only database of a cluster. */
+     * target may see one part without the other. */
 
     /** Tracks and commits the single-slot parts of one command. */
     public interface PartCommitter {
         /** Advances to the next part. Returns false if it has already been applied to the slot. */
         boolean beginNextPart(int slot);
+
+        /** Advances to a part that covers all slots. The caller tests each slot with {@link #isApplied}. */
+        default void beginPartForAllSlots() {
+            beginNextPart(0);
+        }
 
         /** Whether the current part, or a later one, has been applied to the slot. */
         boolean isApplied(int slot);
@@ -54,6 +57,8 @@ public final class CrossSlotApplier {
         /** Queues the current part, ahead of everything later in its slot. */
         void enqueue(int slot, List<TargetCommand> commands);
     }
+
+    private static final int ALL_DATABASES = -1;
 
     private final TargetNodes primaries;
     private final Supplier<BitSet> sourceSlots;
@@ -89,14 +94,14 @@ public final class CrossSlotApplier {
 
             @Override
             public void visit(CommandEffect.Flush flush) throws RetryLaterException, InterruptedException {
-                flush(sourceSlots.get(), flush.allDatabases() ? -1 : step.database(), committer);
+                flush(sourceSlots.get(), flush.allDatabases() ? ALL_DATABASES : step.database(), committer);
             }
 
             @Override
             public void visit(CommandEffect.FlushSlots flush) throws RetryLaterException, InterruptedException {
                 BitSet flushed = SlotRange.toSet(flush.slots());
                 flushed.and(sourceSlots.get());
-                flush(flushed, -1, committer);
+                flush(flushed, ALL_DATABASES, committer);
             }
 
             @Override
@@ -118,13 +123,10 @@ public final class CrossSlotApplier {
     /**
      * Deletes the keys of these slots. Skips each slot whose checkpoint has reached this flush, since that slot was flushed already and may
      * hold later writes. Flushing any other slot a second time is safe.
-     *
-     * @param database -1 for all databases
      */
     private void flush(BitSet slotsToFlush, int database, PartCommitter committer)
             throws RetryLaterException, InterruptedException {
-        // A flush is one part for all slots. The result for slot 0 is ignored, since each slot is checked below.
-        committer.beginNextPart(0);
+        committer.beginPartForAllSlots();
         new TargetSweep(primaries, slotsToFlush, selection)
                 .deleteAll(database, slot -> committer.isApplied(primaries.isSharded() ? slot : 0));
     }
@@ -183,12 +185,10 @@ public final class CrossSlotApplier {
             if (element == null) {
                 throw new KeyDiffersException("there is nothing to be moved from one list to another");
             }
-            committer.commit(
-                    transfer.toSlot(), List.of(new TargetCommand(0, transfer.addCommand(element), ExpectedReply.ANY)));
+            committer.commit(transfer.toSlot(), List.of(command(transfer.addCommand(element))));
         }
         if (committer.beginNextPart(transfer.fromSlot())) {
-            committer.enqueue(
-                    transfer.fromSlot(), List.of(new TargetCommand(0, transfer.removeCommand(), ExpectedReply.ANY)));
+            committer.enqueue(transfer.fromSlot(), List.of(command(transfer.removeCommand())));
         }
     }
 
@@ -219,7 +219,7 @@ public final class CrossSlotApplier {
                 removals.add(command(ascii("DEL"), tempKey));
             }
         }
-        commands.add(new TargetCommand(0, computation.withTempKeys(tempKeysByIndex), ExpectedReply.ANY));
+        commands.add(command(computation.withTempKeys(tempKeysByIndex)));
         commands.addAll(removals);
         committer.commit(computation.slot(), commands);
     }
@@ -245,6 +245,11 @@ public final class CrossSlotApplier {
     }
 
     private static TargetCommand command(byte[]... args) {
-        return new TargetCommand(0, RespCommand.of(args), ExpectedReply.ANY);
+        return command(RespCommand.of(args));
+    }
+
+    /** A command for database 0, the only database of a cluster. */
+    private static TargetCommand command(RespCommand args) {
+        return new TargetCommand(0, args, ExpectedReply.ANY);
     }
 }

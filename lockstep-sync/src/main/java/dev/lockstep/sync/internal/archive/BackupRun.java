@@ -84,11 +84,13 @@ public final class BackupRun {
         this.end = lastFile().isClosed() ? lastFile().closedEnd() : findOpenIncrementEnd();
         // Without damage, the whole run is intact. With a damaged snapshot, nothing is. Otherwise the run is intact up
         // to the damage.
-        this.intactEnd = damaged == null
-                ? end
-                : damaged.number() == 0
-                        ? null
-                        : endOfIntactPart(damaged, damagedFiles.contains(damaged.uncompressedPath()));
+        if (damaged == null) {
+            this.intactEnd = end;
+        } else if (damaged.number() == 0) {
+            this.intactEnd = null;
+        } else {
+            this.intactEnd = endOfIntactPart(damaged, damagedFiles.contains(damaged.uncompressedPath()));
+        }
     }
 
     /** The last valid marker of a damaged increment, or else the end of the previous file. */

@@ -166,24 +166,17 @@ record RunIndex(
                 files.add(file);
             }
             RunFile last = files.get(files.size() - 1);
-            // The end line and the manifest are written separately, so they may disagree. If the line refers to the
-            // open increment, it gives that increment's end. If only the offsets match, the line is used with a length
-            // of 0. Otherwise the end is unknown.
+            // The end line and the manifest are written separately, so they may disagree.
             boolean refersToLastFile = ChecksummedText.parseNumber(endFields[3]) == last.number();
             boolean offsetsMatch =
                     recordedEnd.offset() == (last.isClosed() ? last.closedEnd().offset() : last.startOffset());
-            return new RunIndex(
-                    path,
-                    startedAt,
-                    lineage,
-                    files,
-                    Set.of(),
-                    Map.of(),
-                    refersToLastFile && !last.isClosed()
-                            ? recordedEnd
-                            : offsetsMatch
-                                    ? new EndMarker(recordedEnd.offset(), recordedEnd.database(), recordedEnd.time(), 0)
-                                    : null);
+            EndMarker knownEnd = null;
+            if (refersToLastFile && !last.isClosed()) {
+                knownEnd = recordedEnd;
+            } else if (offsetsMatch) {
+                knownEnd = new EndMarker(recordedEnd.offset(), recordedEnd.database(), recordedEnd.time(), 0);
+            }
+            return new RunIndex(path, startedAt, lineage, files, Set.of(), Map.of(), knownEnd);
         } catch (OperatorNeededException | IllegalArgumentException e) {
             throw new IllegalArgumentException(
                     "its manifest is not that of a backup (" + e.getMessage()

@@ -123,8 +123,10 @@ final class Salvage {
             losses.add("The keys of the slots " + SlotRange.text(SlotRange.of(uncoveredSlots))
                     + ", of which no snapshot can be used, and any keys that were moving to their shard");
         }
-        // false, null: the restore point is not consistent across shards, and has no name.
-        return shards.isEmpty() ? null : new RestorePoint(latest, false, null, shards, flushWarnings(selected), losses);
+        return shards.isEmpty()
+                ? null
+                : new RestorePoint(
+                        latest, /* exact= */ false, /* name= */ null, shards, flushWarnings(selected), losses);
     }
 
     /** Warns of each candidate that replays a flush. Reads all their AOF files. */

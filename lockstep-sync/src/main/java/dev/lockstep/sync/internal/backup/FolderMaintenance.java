@@ -76,10 +76,10 @@ final class FolderMaintenance {
             pass.updateHeader();
             uploader.compressAndUpload(pass.backup, pass.firstOpenId);
         } catch (IOException e) {
-            pass.deleteExpired(false);
+            pass.deleteExpired(/* isUploaded= */ false);
             throw e;
         }
-        pass.deleteExpired(true);
+        pass.deleteExpired(/* isUploaded= */ true);
     }
 
     /** Warns of a slow upload and deletes expired files, so that a hanging command does not fill the disk. */
@@ -87,7 +87,7 @@ final class FolderMaintenance {
         context.warnings().accept(warning);
         Pass pass = new Pass();
         pass.updateHeader();
-        pass.deleteExpired(false);
+        pass.deleteExpired(/* isUploaded= */ false);
     }
 
     /** One pass over the folder. The folder is read last, so that no other field is newer than that view. */

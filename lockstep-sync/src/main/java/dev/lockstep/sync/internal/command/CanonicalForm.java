@@ -72,9 +72,14 @@ public final class CanonicalForm {
             case SETEX, PSETEX, EXPIRE, PEXPIRE, HEXPIRE, HPEXPIRE -> true;
             case SET, GETEX, HGETEX, HSETEX, MSETEX -> {
                 // Options follow "SET key value", "MSETEX numkeys pairs...", or otherwise the key.
-                int optionsStart = command == ReplicatedCommand.SET
-                        ? 3
-                        : command == ReplicatedCommand.MSETEX ? Math.toIntExact(2 + 2 * args.number(1)) : 2;
+                int optionsStart;
+                if (command == ReplicatedCommand.SET) {
+                    optionsStart = 3;
+                } else if (command == ReplicatedCommand.MSETEX) {
+                    optionsStart = Math.toIntExact(2 + 2 * args.number(1));
+                } else {
+                    optionsStart = 2;
+                }
                 boolean found = false;
                 for (int i = optionsStart; i + 1 < args.argCount() && !found && !args.argEquals(i, "FIELDS"); i++) {
                     found = args.argEquals(i, "EX") || args.argEquals(i, "PX");

@@ -182,14 +182,11 @@ public final class CommandAdapter {
         }
 
         private @Nullable CommandEffect refusedIfTypeUnknown(String type) {
-            // The final true means that a restart with the suggested option resumes at this command.
             return target.supports(command)
                     ? null
-                    : new CommandEffect.Refused(
-                            command.commandName() + " writes the " + key() + ", " + type
-                                    + ", and the target does not have that type. Start again with --exclude and a pattern"
-                                    + " for the key",
-                            true);
+                    : CommandEffect.Refused.untilRestart(command.commandName() + " writes the " + key() + ", " + type
+                            + ", and the target does not have that type. Start again with --exclude and a pattern"
+                            + " for the key");
         }
 
         private CommandEffect skipBless() {
@@ -220,7 +217,7 @@ public final class CommandAdapter {
         private CommandEffect ifLossAllowed(Loss loss, CommandEffect lossyEffect) {
             return losses.tryAccept(loss)
                     ? lossyEffect
-                    : new CommandEffect.Refused(AllowedLosses.refusalMessage(command, key(), loss), true);
+                    : CommandEffect.Refused.untilRestart(AllowedLosses.refusalMessage(command, key(), loss));
         }
 
         /** Returns {@code Unknown}, which makes the caller read the whole key again from the source. */

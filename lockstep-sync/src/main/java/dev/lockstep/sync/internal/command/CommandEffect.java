@@ -139,7 +139,10 @@ public sealed interface CommandEffect {
 
         /** The command that adds the element. It comes first, so the element is never missing. A set may have it already. */
         public RespCommand addCommand(byte[] element) {
-            return RespCommand.of(ascii(isSet() ? "SADD" : pushesLeft() ? "LPUSH" : "RPUSH"), args.bytes(2), element);
+            if (isSet()) {
+                return RespCommand.of(ascii("SADD"), args.bytes(2), element);
+            }
+            return RespCommand.of(ascii(pushesLeft() ? "LPUSH" : "RPUSH"), args.bytes(2), element);
         }
 
         /** The command that removes the element from its origin. */
@@ -275,6 +278,11 @@ public sealed interface CommandEffect {
     record Refused(String reason, boolean resumable) implements CommandEffect {
         public Refused(String reason) {
             this(reason, false);
+        }
+
+        /** A restart with the suggested option resumes at this command. */
+        static Refused untilRestart(String reason) {
+            return new Refused(reason, /* resumable= */ true);
         }
 
         @Override

@@ -35,6 +35,14 @@ public final class CommandFilter {
             return new Result(args, false, null, false);
         }
 
+        private static Result addIfAbsent(RespCommand args) {
+            return new Result(args, true, null, false);
+        }
+
+        private static Result recopy(RespCommand args) {
+            return new Result(args, false, null, true);
+        }
+
         private static Result refused(String reason) {
             return new Result(null, false, reason, false);
         }
@@ -115,15 +123,16 @@ public final class CommandFilter {
         if (originSelected == destinationSelected) {
             return originSelected ? Result.of(args) : DROPPED;
         }
-        return originSelected
-                ? ifOnlyOrigin
-                : ifOnlyDestination != null ? ifOnlyDestination : refuseMissingInput(command, args);
+        if (originSelected) {
+            return ifOnlyOrigin;
+        }
+        return ifOnlyDestination != null ? ifOnlyDestination : refuseMissingInput(command, args);
     }
 
     private static Result filterTransfer(
             ReplicatedCommand command, RespCommand args, boolean originSelected, boolean destinationSelected) {
         if (command.movesSeveralElements()) {
-            Result recopy = new Result(args, false, null, true);
+            Result recopy = Result.recopy(args);
             return filterTwoKeys(command, args, originSelected, destinationSelected, recopy, recopy);
         }
         // Used only to build the add and remove commands, so the slots do not matter. The element is null for a list,
@@ -136,7 +145,7 @@ public final class CommandFilter {
                 originSelected,
                 destinationSelected,
                 Result.of(transfer.removeCommand()),
-                element == null ? null : new Result(transfer.addCommand(element), true, null, false));
+                element == null ? null : Result.addIfAbsent(transfer.addCommand(element)));
     }
 
     private static Result filterMove(RespCommand args, int database, KeySelection selection) {

@@ -64,6 +64,9 @@ public final class StreamCommandOptions {
         if (args.argEquals(i, "MAXLEN") || args.argEquals(i, "MINID")) {
             return args.argEquals(i + 1, "=") || args.argEquals(i + 1, "~") ? 3 : 2;
         }
-        return args.argEquals(i, "IDMP") ? 3 : args.argEquals(i, "IDMPAUTO") || args.argEquals(i, "LIMIT") ? 2 : 0;
+        if (args.argEquals(i, "IDMP")) {
+            return 3;
+        }
+        return args.argEquals(i, "IDMPAUTO") || args.argEquals(i, "LIMIT") ? 2 : 0;
     }
 }

@@ -119,7 +119,8 @@ final class CutOverComparison implements AutoCloseable {
      * Returns the cut-over's next step: report a difference if {@code mayBeEqual} is false, repeat the early comparison if it is invalid,
      * and otherwise stop the writes. Before a repetition, discards the current comparison and waits for the copy to catch up.
      */
-    Step afterEarlyComparison(boolean mayBeEqual, @Nullable String invalidationReason) throws InterruptedException {
+    private Step afterEarlyComparison(boolean mayBeEqual, @Nullable String invalidationReason)
+            throws InterruptedException {
         Step next = CutOverDecision.afterEarlyComparison(stopMode, attempts, mayBeEqual, invalidationReason);
         if (next == Step.COMPARE_EARLY) {
             progress.accept("The comparison begins again, because " + invalidationReason + ".");
@@ -127,6 +128,11 @@ final class CutOverComparison implements AutoCloseable {
             copy.awaitInSync(progress);
         }
         return next;
+    }
+
+    /** Discards an early comparison that has become invalid, so that it is repeated. Throws after too many attempts. */
+    Step discard(@Nullable String invalidationReason) throws InterruptedException {
+        return afterEarlyComparison(/* mayBeEqual= */ true, invalidationReason);
     }
 
     private Baseline currentBaseline() {

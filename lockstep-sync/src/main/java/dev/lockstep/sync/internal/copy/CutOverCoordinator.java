@@ -153,8 +153,10 @@ final class CutOverCoordinator implements CutOverTask {
                     return result;
                 }
                 case REPORT_UNEQUAL -> {
-                    // The arguments are: not done, how long writes were stopped, and no further pause.
-                    return new CutOver(false, positions.isEmpty() ? Duration.ZERO : timeWithoutWrites(), Duration.ZERO);
+                    return new CutOver(
+                            /* done= */ false,
+                            positions.isEmpty() ? Duration.ZERO : timeWithoutWrites(),
+                            Duration.ZERO);
                 }
             }
         }
@@ -227,14 +229,11 @@ final class CutOverCoordinator implements CutOverTask {
                     followers.throwIfFailed();
                     return comparison.refresh();
                 });
-        // If the early comparison became invalid during the wait, start it again. No difference was found, hence
-        // "true".
         String invalidationReason = comparison.invalidationReason();
         if (quiet == null
                 || invalidationReason != null
                 || (baseline != null && !baseline.matchesReplicationIds(quiet.positions()))) {
-            return comparison.afterEarlyComparison(
-                    true, Objects.requireNonNullElse(invalidationReason, "a primary was replaced"));
+            return comparison.discard(Objects.requireNonNullElse(invalidationReason, "a primary was replaced"));
         }
         activityAtStop = quiet;
         positions = quiet.positions();
@@ -358,7 +357,7 @@ final class CutOverCoordinator implements CutOverTask {
             handOver.removeRemainingMetadata();
         }
         Duration held = pause.hold(hold);
-        return new CutOver(true, timeWithoutWrites(), held);
+        return new CutOver(/* done= */ true, timeWithoutWrites(), held);
     }
 
     private CutOver finishUnpaused() throws InterruptedException {
@@ -368,7 +367,7 @@ final class CutOverCoordinator implements CutOverTask {
         CutOverDecision.afterUnpausedHandOver(findWrittenPrimary(activity));
         comparison.publishResult();
         progress.accept(activity.describe() + connectedWritersWarning);
-        return new CutOver(true, timeWithoutWrites(), Duration.ZERO);
+        return new CutOver(/* done= */ true, timeWithoutWrites(), Duration.ZERO);
     }
 
     private Duration timeWithoutWrites() {

@@ -38,6 +38,7 @@ record CutOverStatus(
         MemberInstruction.@Nullable Ack ack) {
 
     private static final int MAX_RECENT_LINES = 50;
+    private static final String ACK_PROPERTY = "answer";
 
     static CutOverStatus accepted(String requestId) {
         return new CutOverStatus(requestId, 0, List.of(), -1, null, null, null);
@@ -77,7 +78,7 @@ record CutOverStatus(
         return recentLines.subList((int) Math.min(to, Math.max(0, first - dropped)), to);
     }
 
-    /** Serializes the status. The property names are a stored format, and some differ from the components: {@code ack} is "answer". */
+    /** The property names are a stored format. */
     Properties toProperties() {
         Properties fields = new Properties();
         put(fields, "id", requestId);
@@ -95,7 +96,7 @@ record CutOverStatus(
             put(fields, "held", result.cutOver().held());
             putVerification(fields, result.verification());
         } else if (ack != null) {
-            put(fields, "answer", ack.sequence());
+            put(fields, ACK_PROPERTY, ack.sequence());
             Optional.ofNullable(ack.verification()).ifPresent(verification -> putVerification(fields, verification));
         }
         return fields;
@@ -103,26 +104,33 @@ record CutOverStatus(
 
     /** @throws RuntimeException if the fields are not those of {@link #toProperties} */
     static CutOverStatus fromProperties(Properties fields) {
-        OrderedCutOver result = fields.containsKey("done")
-                ? new OrderedCutOver(
-                        getText(fields, "source"),
-                        new CutOver(
-                                Boolean.parseBoolean(getText(fields, "done")),
-                                Duration.parse(getText(fields, "paused")),
-                                Duration.parse(getText(fields, "held"))),
-                        getVerification(fields))
-                : null;
         return new CutOverStatus(
                 getText(fields, "id"),
                 getLong(fields, "count"),
                 getTexts(fields, "line"),
                 getLong(fields, "stop-asked-at"),
-                result,
+                getResult(fields),
                 fields.getProperty("failure"),
-                fields.containsKey("answer")
-                        ? new MemberInstruction.Ack(
-                                getLong(fields, "answer"), fields.containsKey("keys") ? getVerification(fields) : null)
-                        : null);
+                getAck(fields));
+    }
+
+    private static @Nullable OrderedCutOver getResult(Properties fields) {
+        if (!fields.containsKey("done")) {
+            return null;
+        }
+        CutOver cutOver = new CutOver(
+                Boolean.parseBoolean(getText(fields, "done")),
+                Duration.parse(getText(fields, "paused")),
+                Duration.parse(getText(fields, "held")));
+        return new OrderedCutOver(getText(fields, "source"), cutOver, getVerification(fields));
+    }
+
+    private static MemberInstruction.@Nullable Ack getAck(Properties fields) {
+        if (!fields.containsKey(ACK_PROPERTY)) {
+            return null;
+        }
+        return new MemberInstruction.Ack(
+                getLong(fields, ACK_PROPERTY), fields.containsKey("keys") ? getVerification(fields) : null);
     }
 
     /** Stores a comparison's result. "Unsettled" keys could not be judged, and "doubts" are reasons why keys may have been overlooked. */

@@ -112,9 +112,7 @@ final class MemberCutOver implements CutOverTask {
             }
             if (invalidationReason != null) {
                 leader.acknowledge(null);
-                // Discards the comparison, or throws after too many attempts. "true" means that no difference was
-                // found.
-                comparison.afterEarlyComparison(true, invalidationReason);
+                comparison.discard(invalidationReason);
                 return null;
             }
             // Execute a new COMPARE. Otherwise recheck the changed keys periodically, as long as the source may still
@@ -152,7 +150,7 @@ final class MemberCutOver implements CutOverTask {
             return false;
         }
         // Called only to throw if the copy had a failure. The leader judges equality and client writes.
-        CutOverDecision.afterComparison(true, null, comparison.hadCopyFailure());
+        CutOverDecision.afterComparison(/* equal= */ true, /* writtenPrimary= */ null, comparison.hadCopyFailure());
         comparison.publishResult();
         return true;
     }

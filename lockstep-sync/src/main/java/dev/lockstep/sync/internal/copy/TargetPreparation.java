@@ -10,7 +10,6 @@ import dev.lockstep.sync.internal.preflight.SelectionCheck;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.sink.CopyRecord;
-import dev.lockstep.sync.internal.sink.CopyRegistry;
 import dev.lockstep.sync.internal.sink.CutOverMark;
 import dev.lockstep.sync.internal.sink.ExistingKeys;
 import dev.lockstep.sync.internal.sink.SourceLossGuard;
@@ -58,15 +57,13 @@ final class TargetPreparation {
      */
     CopyRecord prepare(CopyRecord stored) throws InterruptedException {
         boolean isOtherSource = stored.isStarted() && !source.isSourceOf(stored);
+        boolean resumes = stored.isStarted() && !isOtherSource;
         if (stored.isStarted() && stored.source() == null && !stored.hasAnyReplicationId(source.replicationIds())) {
             LOG.info("The target does not say where its copy comes from; this source is taken for the same one");
         }
-        // Case 1: the same copy resumes, and there is nothing to update or register.
-        if (stored.isStarted() && !isOtherSource) {
+        if (resumes) {
             checkSelection(stored.selection());
-            if (source.identity().equals(stored.source())
-                    && !excludesMore(stored)
-                    && !context.metadataKeys().isNamed()) {
+            if (isUpToDate(stored)) {
                 return stored;
             }
         }
@@ -77,58 +74,77 @@ final class TargetPreparation {
             if (cutOverError != null) {
                 throw new SyncException(cutOverError);
             }
-            CopyRegistry registry = context.lease().registry();
-            // Case 2: the same copy resumes, but must register or update its stored selection or source identity.
-            if (stored.isStarted() && !isOtherSource) {
-                restoreExpiryOfExcludedKeys(primaries, stored);
-                registry.register(store.connection());
-                store.write(context.selection(), source.identity());
-                return stored;
+            if (resumes) {
+                return resume(primaries, store, stored);
             }
-            // Case 3: another deployment now has the original source's URI (checkOtherSource returns true), as after a
-            // cluster was rebuilt. Only the shards' progress is deleted, so each shard is checked for data loss and
-            // copied again.
-            if (isOtherSource
-                    && new SourceLossGuard(context, store, SourceLossGuard.ALL_SHARDS)
-                            .checkOtherSource(source.configuredAddress())) {
-                checkSelection(stored.selection());
-                restoreExpiryOfExcludedKeys(primaries, stored);
-                registry.register(store.connection());
-                store.deleteAllShardRecords();
-                store.write(context.selection(), source.identity());
-                return store.readCopyRecord();
-            }
-            // Case 4: a new copy. Apply --existing to the keys that the target has.
-            ExistingKeys existing = new ExistingKeys(primaries, context);
-            if (options.existing == Existing.FAIL) {
-                // Throws if there are keys. The arguments are parts of the message: the subject of "brought them", and
-                // extra advice.
-                existing.requireNone(isOtherSource ? "a copy from another source has" : "no copy has", "");
-            }
-            registry.register(store.connection());
-            if (options.existing == Existing.REPLACE) {
-                long keyCount = existing.roughCount();
-                if (keyCount > 0) {
-                    events.notifyListener(listener -> listener.replaces(keyCount));
-                }
-            } else if (options.existing == Existing.WIPE) {
-                existing.warnOfWipe();
-                // The flush is deferred until the copy's first write, so that a copy that fails its checks leaves the
-                // data intact.
-                context.pendingWipe().request(this::wipe);
-            }
-            if (isOtherSource) {
-                LOG.warn(
-                        "The target holds a copy of another source ({}); now it gets one of {}",
-                        stored.source(),
-                        source.identity());
-                store.deleteCopyRecords();
-            }
-            store.write(context.selection(), source.identity());
-            return CopyRecord.EMPTY;
+            SourceLossGuard lossGuard = new SourceLossGuard(context, store, SourceLossGuard.ALL_SHARDS);
+            boolean isRebuiltSource = isOtherSource && lossGuard.checkOtherSource(source.configuredAddress());
+            return isRebuiltSource
+                    ? restartAllShards(primaries, store, stored)
+                    : startNewCopy(primaries, store, stored, isOtherSource);
         } catch (RetryLaterException e) {
             throw preparationFailed(e);
         }
+    }
+
+    /** Whether the target needs no update. A named copy always does, since it must register. */
+    private boolean isUpToDate(CopyRecord stored) {
+        return source.identity().equals(stored.source())
+                && !excludesMore(stored)
+                && !context.metadataKeys().isNamed();
+    }
+
+    private CopyRecord resume(TargetNodes primaries, TargetStore store, CopyRecord stored)
+            throws RetryLaterException, InterruptedException {
+        restoreExpiryOfExcludedKeys(primaries, stored);
+        register(store);
+        store.write(context.selection(), source.identity());
+        return stored;
+    }
+
+    /** For a new deployment at the original source's URI. Without its progress, each shard is checked for data loss and copied again. */
+    private CopyRecord restartAllShards(TargetNodes primaries, TargetStore store, CopyRecord stored)
+            throws RetryLaterException, InterruptedException {
+        checkSelection(stored.selection());
+        restoreExpiryOfExcludedKeys(primaries, stored);
+        register(store);
+        store.deleteAllShardRecords();
+        store.write(context.selection(), source.identity());
+        return store.readCopyRecord();
+    }
+
+    private CopyRecord startNewCopy(TargetNodes primaries, TargetStore store, CopyRecord stored, boolean isOtherSource)
+            throws RetryLaterException, InterruptedException {
+        ExistingKeys existing = new ExistingKeys(primaries, context);
+        if (options.existing == Existing.FAIL) {
+            existing.requireNone(
+                    isOtherSource ? ExistingKeys.Operation.COPY_OVER_OTHER_SOURCE : ExistingKeys.Operation.FIRST_COPY);
+        }
+        register(store);
+        if (options.existing == Existing.REPLACE) {
+            long keyCount = existing.roughCount();
+            if (keyCount > 0) {
+                events.notifyListener(listener -> listener.replaces(keyCount));
+            }
+        } else if (options.existing == Existing.WIPE) {
+            existing.warnOfWipe();
+            // The flush is deferred until the copy's first write, so that a copy that fails its checks leaves the
+            // data intact.
+            context.pendingWipe().request(this::wipe);
+        }
+        if (isOtherSource) {
+            LOG.warn(
+                    "The target holds a copy of another source ({}); now it gets one of {}",
+                    stored.source(),
+                    source.identity());
+            store.deleteCopyRecords();
+        }
+        store.write(context.selection(), source.identity());
+        return CopyRecord.EMPTY;
+    }
+
+    private void register(TargetStore store) throws RetryLaterException, InterruptedException {
+        context.lease().registry().register(store.connection());
     }
 
     /**
@@ -136,8 +152,8 @@ final class TargetPreparation {
      * option again.
      */
     void removeCutOverMarks() throws InterruptedException {
-        // EPOCH means that --overwrite-cut-over was not given.
-        if (options.overwritesCutOverUpTo.equals(Instant.EPOCH)) {
+        boolean isOptionGiven = !options.overwritesCutOverUpTo.equals(Instant.EPOCH);
+        if (!isOptionGiven) {
             return;
         }
         try (TargetNodes primaries = context.connect()) {

@@ -97,11 +97,14 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
 
     /** The failure for a file or folder that the system does not let this process read. */
     public static OperatorNeededException unreadable(Path path, IOException cause) {
-        String text = cause instanceof NoSuchFileException
-                ? " does not exist. Check the path"
-                : cause instanceof AccessDeniedException
-                        ? " may not be read by this user. Run the command as its owner"
-                        : " cannot be read: " + cause.getMessage();
+        String text;
+        if (cause instanceof NoSuchFileException) {
+            text = " does not exist. Check the path";
+        } else if (cause instanceof AccessDeniedException) {
+            text = " may not be read by this user. Run the command as its owner";
+        } else {
+            text = " cannot be read: " + cause.getMessage();
+        }
         return new OperatorNeededException(path + text, cause);
     }
 

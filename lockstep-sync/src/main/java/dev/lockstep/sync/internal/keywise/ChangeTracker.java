@@ -73,9 +73,13 @@ final class ChangeTracker implements AutoCloseable {
         this.rounds = rounds;
         this.feedKind = detection.kind();
         this.isFeedConfigVerified = detection.certain();
-        this.trust = feedKind == ChangeDetection.Kind.NONE
-                ? FeedTrust.NONE
-                : detection.certain() ? FeedTrust.TRUSTED : FeedTrust.UNPROVEN;
+        if (feedKind == ChangeDetection.Kind.NONE) {
+            this.trust = FeedTrust.NONE;
+        } else if (detection.certain()) {
+            this.trust = FeedTrust.TRUSTED;
+        } else {
+            this.trust = FeedTrust.UNPROVEN;
+        }
     }
 
     /** Adds feeds for newly connected primaries, and closes those of primaries that are no longer used. */

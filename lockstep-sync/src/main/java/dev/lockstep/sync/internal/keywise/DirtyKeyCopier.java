@@ -70,13 +70,11 @@ final class DirtyKeyCopier {
                         .toList()));
         deferred.forEach(entry -> keys.merge(entry.key(), entry, DirtyKey::merge));
         keys.replaceAll((key, entry) -> entry.confirmed());
-        // The arguments say that the keys come from the queue (true), and which keys the target can have only from
-        // this session.
         Outcome outcome = copier.copy(
                 sortedByDatabase(keys),
-                true,
+                /* areDirty= */ true,
                 urgent ? LargeKeyMode.READ : LargeKeyMode.DEFER,
-                key -> entryOf(key, keys).sequence() > sequenceAtRoundEnd);
+                /* existsOnlyIfWritten= */ key -> entryOf(key, keys).sequence() > sequenceAtRoundEnd);
         outcome.unread().forEach(key -> dirtyKeys.postpone(key, keys.get(key)));
         outcome.deferred().forEach((key, bytes) -> dirtyKeys.defer(entryOf(key, keys), bytes));
         dirtyKeys.finishBatch();
@@ -129,7 +127,7 @@ final class DirtyKeyCopier {
         source.primaries()
                 .forEach(primary -> cooldownEndByShard.put(
                         primary.shard(), shared.dumpBudget().cooldownEndNanos(primary.shard(), context.nowNanos())));
-        Outcome outcome = copyAndCharge(sortedByDatabase(keys), true);
+        Outcome outcome = copyAndCharge(sortedByDatabase(keys), /* areDirty= */ true);
         // Requeue as confirmed changes, to force a full read: the cheap summary check could miss the change.
         outcome.unread()
                 .forEach(key -> dirtyKeys.postpone(key, entryOf(key, keys).confirmed()));

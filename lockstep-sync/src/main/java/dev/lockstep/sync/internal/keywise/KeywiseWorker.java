@@ -197,8 +197,8 @@ final class KeywiseWorker implements AutoCloseable {
         if (!dueLargeKeys.isEmpty()) {
             handleRoundOutcome(
                     urgent
-                            ? copier.copy(dueLargeKeys, false, KeyCopier.LargeKeyMode.READ)
-                            : dirtyKeyCopier.copyAndCharge(dueLargeKeys, false));
+                            ? copier.copy(dueLargeKeys, /* areDirty= */ false, KeyCopier.LargeKeyMode.READ)
+                            : dirtyKeyCopier.copyAndCharge(dueLargeKeys, /* areDirty= */ false));
         }
         // The round gets as much time as this iteration has taken so far.
         long deadlineNanos = context.nowNanos() + (context.nowNanos() - startNanos);
@@ -276,8 +276,10 @@ final class KeywiseWorker implements AutoCloseable {
         lastStepNanos = nowNanos;
         List<DatabaseKey> keys = current.nextKeys((int) maxKeys);
         keys.forEach(key -> databases.add(key.database()));
-        KeyCopier.Outcome outcome =
-                copier.copy(keys, false, live && !urgent ? KeyCopier.LargeKeyMode.DEFER : KeyCopier.LargeKeyMode.READ);
+        KeyCopier.Outcome outcome = copier.copy(
+                keys,
+                /* areDirty= */ false,
+                live && !urgent ? KeyCopier.LargeKeyMode.DEFER : KeyCopier.LargeKeyMode.READ);
         if (roundAuditsFeeds || changeTracker.areFeedsTrusted()) {
             current.defer(outcome.deferred());
         } else { // without trusted feeds all keys lag by a round, so it must not wait for large keys

@@ -171,12 +171,15 @@ final class NodeFeeds implements AutoCloseable {
         public void onKeyChanged(int database, byte[] key) {
             reportedKeys = true;
             flushes.onKeyWritten(key);
-            // Queue the key only if the copy selects its database, its slot and its name.
-            if ((database == DirtyKeyQueue.ANY_DATABASE || selection.hasDatabase(database))
-                    && (selection.assignedSlots() == null || selection.hasSourceSlot(KeySlot.of(key)))
-                    && selection.filter().matchesFinalName(key)) {
+            if (isSelected(database, key)) {
                 dirtyKeys.add(DatabaseKey.of(database, key));
             }
+        }
+
+        private boolean isSelected(int database, byte[] key) {
+            return (database == DirtyKeyQueue.ANY_DATABASE || selection.hasDatabase(database))
+                    && (selection.assignedSlots() == null || selection.hasSourceSlot(KeySlot.of(key)))
+                    && selection.filter().matchesFinalName(key);
         }
 
         @Override

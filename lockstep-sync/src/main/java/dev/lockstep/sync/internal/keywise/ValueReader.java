@@ -74,7 +74,24 @@ final class ValueReader {
             Primary primary,
             boolean asking,
             boolean withoutMulti,
-            @Nullable RespCommand summary) {}
+            @Nullable RespCommand summary) {
+
+        static Attempt first(DatabaseKey key, Primary owner, @Nullable RespCommand summary) {
+            return new Attempt(key, owner, false, false, summary);
+        }
+
+        Attempt withoutSummary() {
+            return new Attempt(key, primary, asking, false, null);
+        }
+
+        Attempt redirectedTo(Primary importer) {
+            return new Attempt(key, importer, true, withoutMulti, summary);
+        }
+
+        Attempt outsideTransaction() {
+            return new Attempt(key, primary, asking, true, null);
+        }
+    }
 
     private final SourcePrimaries source;
 
@@ -165,12 +182,9 @@ final class ValueReader {
                 unread.add(key);
             } else {
                 RespCommand summary = summaries.get(key);
-                // The first attempt goes to the owner, without ASKING and with MULTI.
-                attempts.add(new Attempt(
+                attempts.add(Attempt.first(
                         key,
                         owner,
-                        false,
-                        false,
                         summary == null || refusedOptionalCommands.contains(summary.name()) ? null : summary));
             }
         }
@@ -247,16 +261,14 @@ final class ValueReader {
                         summary.name(),
                         failure.text());
             }
-            return new Attempt(attempt.key(), attempt.primary(), attempt.asking(), false, null);
+            return attempt.withoutSummary();
         }
         if (failure.isSlotMove()) {
             Primary importer = failure.is(ErrorCode.ASK) && !attempt.asking() ? source.importerOf(attempt.key()) : null;
-            return importer == null
-                    ? null
-                    : new Attempt(attempt.key(), importer, true, attempt.withoutMulti(), summary);
+            return importer == null ? null : attempt.redirectedTo(importer);
         }
         if (failure.is(ErrorCode.OOM) && !attempt.withoutMulti()) {
-            return new Attempt(attempt.key(), attempt.primary(), attempt.asking(), true, null);
+            return attempt.outsideTransaction();
         }
         throw readError(attempt.primary().address() + " answered a read of the " + attempt.key() + " with: ", failure);
     }

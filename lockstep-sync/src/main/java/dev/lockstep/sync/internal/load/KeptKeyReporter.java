@@ -72,7 +72,10 @@ final class KeptKeyReporter implements TargetKeyScan.PageHandler {
 
     private static String typeOf(Reply type, Reply encoding) {
         String name = type instanceof Reply.Status ? type.string() : null;
-        return name == null || name.equals("none") ? "unknown" : "int".equals(encoding.string()) ? "counter" : name;
+        if (name == null || name.equals("none")) {
+            return "unknown";
+        }
+        return "int".equals(encoding.string()) ? "counter" : name;
     }
 
     /**

@@ -1,5 +1,7 @@
 package dev.lockstep.sync.internal.load;
 
+import java.nio.file.Path;
+import java.util.List;
 import java.util.OptionalLong;
 
 /**
@@ -17,6 +19,19 @@ public record LoadOptions(
         boolean salvages,
         boolean allowsEviction,
         boolean ignoresMemory) {
+
+    public static LoadOptions forBackup(OptionalLong asOfMillis) {
+        return strict(asOfMillis, /* isSingleSource= */ true);
+    }
+
+    /** The files under a single path may be the shards of one backup. */
+    public static LoadOptions forPaths(List<Path> paths) {
+        return strict(OptionalLong.empty(), paths.size() == 1);
+    }
+
+    private static LoadOptions strict(OptionalLong asOfMillis, boolean isSingleSource) {
+        return new LoadOptions(asOfMillis, isSingleSource, false, false, false);
+    }
 
     public LoadOptions withSalvage(boolean salvage) {
         return new LoadOptions(asOfMillis, isSingleSource, salvage, allowsEviction, ignoresMemory);

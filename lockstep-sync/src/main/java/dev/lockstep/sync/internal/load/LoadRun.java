@@ -224,10 +224,7 @@ public final class LoadRun {
         // Throws if the target's registry of copies lists one that conflicts with this load.
         context.lease().registry().register(primaries.recordsConnection());
         if (options.existing == Existing.FAIL) {
-            // Throws if the target has any selected key. The arguments go into the error message: "the files have not
-            // [brought them]", and further advice.
-            new ExistingKeys(primaries, context)
-                    .requireNone("the files have not", ". --existing keep adds only the keys that are missing");
+            new ExistingKeys(primaries, context).requireNone(ExistingKeys.Operation.LOAD);
         }
         if (options.existing == Existing.KEEP) {
             // KEEP would preserve the partial data of an earlier unfinished load, so this throws or warns if there was
@@ -305,7 +302,7 @@ public final class LoadRun {
         long startNanos = context.nowNanos();
         while (true) {
             try {
-                return connectWritable(context, false);
+                return connectWritable(context, /* requireStableSlots= */ false);
             } catch (RetryLaterException e) {
                 if (context.nowNanos() - startNanos > context.timeout().toNanos()) {
                     throw e;
@@ -323,7 +320,7 @@ public final class LoadRun {
                         && context.targetCapabilities().sharded();
                 Thread.sleep(POLL_MILLIS)) {
             try {
-                connectWritable(context, true).close();
+                connectWritable(context, /* requireStableSlots= */ true).close();
                 stablePolls++;
             } catch (RetryLaterException e) {
                 if (!e.areSlotsMoving()) {

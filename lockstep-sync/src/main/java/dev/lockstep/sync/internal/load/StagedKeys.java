@@ -147,9 +147,13 @@ final class StagedKeys {
     private void forEachStagedKey(
             int onlyDatabase, Predicate<Staging.Kind> kinds, KeyAction action, TargetKeyScan.PageHandler occupied)
             throws RetryLaterException, InterruptedException {
-        // Scan all slots and keys, including databases without expiring keys (false).
         TargetKeyScan scan = new TargetKeyScan(
-                primaries, SlotSets.all(), KeySelection.ALL, onlyDatabase, false, (primary, database, keys) -> {
+                primaries,
+                SlotSets.all(),
+                KeySelection.ALL,
+                onlyDatabase,
+                /* onlyExpiring= */ false,
+                (primary, database, keys) -> {
                     List<RespCommand> commands = new ArrayList<>();
                     for (byte[] stagedName : keys) {
                         Staging.Kind kind = Staging.kindOf(stagedName);

@@ -173,11 +173,14 @@ final class TargetPermissionProbe {
             }
             List<@Nullable String> refusals = new ArrayList<>();
             for (int i = 0; i < commands.size(); i++) {
-                String text = replies.isEmpty()
-                        ? ""
-                        : replies.get(i) instanceof Reply.Failure failure
-                                ? failure.text()
-                                : String.valueOf(replies.get(i).string());
+                String text;
+                if (replies.isEmpty()) {
+                    text = "";
+                } else if (replies.get(i) instanceof Reply.Failure failure) {
+                    text = failure.text();
+                } else {
+                    text = String.valueOf(replies.get(i).string());
+                }
                 refusals.add(REFUSAL.matcher(text).find() ? text : null);
             }
             return refusals;

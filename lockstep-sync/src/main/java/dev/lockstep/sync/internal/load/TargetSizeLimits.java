@@ -12,30 +12,39 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.stream.IntStream;
 
-/** Checks the commands of a load, and the strings that they build, against the target's size limits. Confined to one thread. */
+/**
+ * Checks, before RDB or AOF files are loaded, that their commands and the strings that those build fit the target's size limits. Confined
+ * to one thread.
+ */
 final class TargetSizeLimits {
 
     /** The lowest value to which either limit can be configured. */
     private static final long MIN_LIMIT_BYTES = 1 << 20;
+
+    /** Shorter values of SET are not tracked, so that they do not displace the long ones. */
+    private static final long MIN_TRACKED_BYTES = MIN_LIMIT_BYTES / 16;
 
     private static final int MAX_TRACKED_STRINGS = 10_000;
 
     private static final String MAX_BULK_LEN = "proto-max-bulk-len";
     private static final String QUERY_BUFFER_LIMIT = "client-query-buffer-limit";
 
+    private record TrackedString(int database, long minBytes) {}
+
     private final CopyContext context;
     /** The limits in bytes, keyed by node address and setting name; -1 if the node does not reveal the setting. */
     private final Map<String, Long> limits = new HashMap<>();
 
-    /** An LRU map from key to {@code [database, minimum length]}, to follow growth by APPEND. */
-    private final Map<ByteBuffer, long[]> recentStrings = new LinkedHashMap<>(16, 0.75f, true);
+    /** The most recently written strings by key, to follow their growth by APPEND. */
+    private final Map<ByteBuffer, TrackedString> recentStrings =
+            new LinkedHashMap<>(16, 0.75f, /* accessOrder= */ true);
 
     TargetSizeLimits(CopyContext context) {
         this.context = context;
     }
 
     /**
-     * @param payloadBytes the size of one more argument that {@code command} omits
+     * @param payloadBytes the size of a value, such as the payload of RESTORE, that is sent with the command but not held in it
      * @throws OperatorNeededException if the node will refuse the command
      */
     void checkArguments(TargetNode primary, RespCommand command, long payloadBytes)
@@ -57,21 +66,28 @@ final class TargetSizeLimits {
         } else if (command.argEquals(0, "SETBIT")) {
             requireWithinLimit(primary, command, command.number(2) / Byte.SIZE + 1, MAX_BULK_LEN);
         } else if (command.argEquals(0, "APPEND")
-                || (command.argEquals(0, "SET") && command.view(2).remaining() > MIN_LIMIT_BYTES / 16)) {
-            ByteBuffer key = ByteBuffer.wrap(command.bytes(1));
-            long[] before = recentStrings.get(key);
-            long length = command.view(2).remaining()
-                    + (before != null && before[0] == database && command.argEquals(0, "APPEND") ? before[1] : 0);
-            requireWithinLimit(primary, command, length, MAX_BULK_LEN);
-            recentStrings.put(key, new long[] {database, length});
-            if (recentStrings.size() > MAX_TRACKED_STRINGS) {
-                recentStrings.remove(recentStrings.keySet().iterator().next());
-            }
+                || (command.argEquals(0, "SET") && command.view(2).remaining() > MIN_TRACKED_BYTES)) {
+            checkAndTrackLength(primary, database, command);
         } else if (command.argEquals(0, "SWAPDB")) {
             clearTrackedStrings();
         } else if (!recentStrings.isEmpty() && !command.argEquals(0, "PEXPIREAT")) {
             // Any other command may have replaced or deleted the strings that it names.
             IntStream.range(1, command.argCount()).forEach(index -> recentStrings.remove(command.view(index)));
+        }
+    }
+
+    private void checkAndTrackLength(TargetNode primary, int database, RespCommand command)
+            throws RetryLaterException, InterruptedException {
+        ByteBuffer key = ByteBuffer.wrap(command.bytes(1));
+        TrackedString before = recentStrings.get(key);
+        long length = command.view(2).remaining();
+        if (command.argEquals(0, "APPEND") && before != null && before.database() == database) {
+            length += before.minBytes();
+        }
+        requireWithinLimit(primary, command, length, MAX_BULK_LEN);
+        recentStrings.put(key, new TrackedString(database, length));
+        if (recentStrings.size() > MAX_TRACKED_STRINGS) {
+            recentStrings.remove(recentStrings.keySet().iterator().next());
         }
     }
 

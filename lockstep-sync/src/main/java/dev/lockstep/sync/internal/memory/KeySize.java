@@ -116,9 +116,14 @@ final class KeySize {
     long estimatedBytes() {
         boolean isHashTable = isHashTable(true);
         long knownBytes = family == Family.STRING ? minBytes() : collectionBytes(isHashTable);
-        long slack = family == Family.STREAM
-                ? STREAM_SLACK_BYTES
-                : family == Family.SORTED_SET && isHashTable ? SKIP_LIST_SLACK_BYTES : 0;
+        long slack;
+        if (family == Family.STREAM) {
+            slack = STREAM_SLACK_BYTES;
+        } else if (family == Family.SORTED_SET && isHashTable) {
+            slack = SKIP_LIST_SLACK_BYTES;
+        } else {
+            slack = 0;
+        }
         long perElement = isHashTable ? TABLE_ELEMENT_SLACK_BYTES : family == Family.SORTED_SET ? Long.BYTES : 2;
         return knownBytes
                 + knownBytes / (family == Family.STRING ? 16 : 5)

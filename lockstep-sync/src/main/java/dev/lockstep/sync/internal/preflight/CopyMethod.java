@@ -35,6 +35,8 @@ public record CopyMethod(Kind kind, String refusal) {
         KEYWISE_CHOSEN_TOO_LATE
     }
 
+    private static final String REFUSED_IN_EARLIER_RUN = "it did so when this copy began";
+
     private static final String KEYWISE_GUARANTEE =
             "Each value in the target is one that the source had, and the target is equal once writes rest; but keys arrive in"
                     + " any order, and transactions not as one";
@@ -52,21 +54,26 @@ public record CopyMethod(Kind kind, String refusal) {
         if (requested == Way.KEY_BY_KEY) {
             return new CopyMethod(startedByPsync ? Kind.KEYWISE_CHOSEN_TOO_LATE : Kind.KEYWISE_CHOSEN, "");
         }
-        // A refusal falls back to a key-by-key copy, unless the user has named the PSYNC command, the copy was started
-        // by PSYNC, or the user demands PSYNC. Each of these three is an error.
-        Kind kindIfRefused = isPsyncRenamed
-                ? Kind.WRONG_PSYNC_NAME
-                : startedByPsync ? Kind.PSYNC_REVOKED : requested == Way.PSYNC ? Kind.PSYNC_REFUSED : Kind.KEYWISE;
+        Kind kindIfRefused = kindIfRefused(requested, isPsyncRenamed, startedByPsync);
+        boolean continuesKeywise = !records.isEmpty() && kindIfRefused == Kind.KEYWISE;
         return switch (support.verdict()) {
             case SUPPORTED -> new CopyMethod(Kind.PSYNC, "");
-            // The probe was inconclusive, so try PSYNC, unless an earlier run was key by key and that fallback is
-            // still allowed. The text completes "The source refuses PSYNC (...)".
             case UNKNOWN, NOT_READY ->
-                records.isEmpty() || kindIfRefused != Kind.KEYWISE
-                        ? new CopyMethod(Kind.PSYNC, "")
-                        : new CopyMethod(Kind.KEYWISE, "it did so when this copy began");
+                continuesKeywise
+                        ? new CopyMethod(Kind.KEYWISE, REFUSED_IN_EARLIER_RUN)
+                        : new CopyMethod(Kind.PSYNC, "");
             case REFUSED -> new CopyMethod(kindIfRefused, support.reason());
         };
+    }
+
+    private static Kind kindIfRefused(Way requested, boolean isPsyncRenamed, boolean startedByPsync) {
+        if (isPsyncRenamed) {
+            return Kind.WRONG_PSYNC_NAME;
+        }
+        if (startedByPsync) {
+            return Kind.PSYNC_REVOKED;
+        }
+        return requested == Way.PSYNC ? Kind.PSYNC_REFUSED : Kind.KEYWISE;
     }
 
     public boolean isKeywise() {

@@ -202,9 +202,14 @@ public final class DryRun {
         }
         // Skip the commands that a successful PSYNC probe has already tested, since a server before 7.0 cannot dry-run
         // them. Also skip PSYNC if it is renamed, as it then has other permissions.
-        Set<String> tried = psyncSupport.verdict() == PsyncSupport.Verdict.SUPPORTED
-                ? Set.of("REPLCONF", "PSYNC")
-                : options.psyncName.isRenamed() ? Set.of("PSYNC") : Set.of();
+        Set<String> tried;
+        if (psyncSupport.verdict() == PsyncSupport.Verdict.SUPPORTED) {
+            tried = Set.of("REPLCONF", "PSYNC");
+        } else if (options.psyncName.isRenamed()) {
+            tried = Set.of("PSYNC");
+        } else {
+            tried = Set.of();
+        }
         return RequiredCommands.ofSource().stream()
                 .filter(command -> !tried.contains(command.name()))
                 .toList();

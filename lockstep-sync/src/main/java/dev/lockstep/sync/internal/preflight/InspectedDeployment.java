@@ -22,6 +22,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -66,22 +67,15 @@ public record InspectedDeployment(
      */
     static InspectedDeployment read(ServerAccess access, List<ServerFacts> primaries, MetadataKeys metadataKeys)
             throws RetryLaterException, InterruptedException {
-        Set<String> replicationIds = new HashSet<>();
-        access.shards().forEach(shard -> replicationIds.addAll(ShardNodes.replicationIds(shard)));
-        primaries.stream()
-                .flatMap(server -> Stream.of(server.text("master_replid"), server.text("master_replid2")))
-                .filter(replicationId -> !replicationId.matches("0*"))
-                .forEach(replicationIds::add);
+        Set<String> replicationIds = replicationIdsOf(access, primaries);
         try (ServerConnection probe =
                 access.probe(ShardNodes.primary(access.shards().get(0)).address())) {
-            // The unnamed copy's hash also holds the registry. A named copy additionally reads the unnamed copy's
-            // lease (its lock), to learn whether such a copy is running.
             Reply records = readFromSlotZero(access, probe, "HGETALL", MetadataKeys.UNNAMED.recordsKey());
-            CopyRegistry.Listing registry = CopyRegistry.Listing.of(
-                    records,
-                    metadataKeys.isNamed()
-                            ? readFromSlotZero(access, probe, "GET", MetadataKeys.UNNAMED.leaseOwnerKey())
-                            : null);
+            // A named copy must not start while an unnamed one runs, which then holds this lock.
+            Reply unnamedLease = metadataKeys.isNamed()
+                    ? readFromSlotZero(access, probe, "GET", MetadataKeys.UNNAMED.leaseOwnerKey())
+                    : null;
+            CopyRegistry.Listing registry = CopyRegistry.Listing.of(records, unnamedLease);
             Map<MetadataKeys, CopyRecord> copies = new LinkedHashMap<>();
             copies.put(MetadataKeys.UNNAMED, CopyRecord.parse(records, MetadataKeys.UNNAMED));
             for (String name : registry.entries().keySet()) {
@@ -89,24 +83,35 @@ public record InspectedDeployment(
                 Reply record = readFromSlotZero(access, probe, "HGETALL", keysOfCopy.recordsKey());
                 copies.put(keysOfCopy, CopyRecord.parse(record, keysOfCopy));
             }
-            String clusterNodesText = access.isSharded()
-                    ? Readiness.call(probe, RespCommand.of("CLUSTER", "NODES")).string()
-                    : "";
             return new InspectedDeployment(
                     DeploymentIdentity.configuredAddress(access.deployment()),
-                    DeploymentIdentity.of(access, clusterNodesText == null ? "" : clusterNodesText),
+                    DeploymentIdentity.of(access, access.isSharded() ? readClusterNodes(probe) : ""),
                     replicationIds,
                     copies.getOrDefault(metadataKeys, CopyRecord.EMPTY),
                     copies,
                     registry,
-                    records instanceof Reply.Failure failure
-                            ? probe.node() + " does not say whether it is the target of a copy itself: "
-                                    + failure.text()
-                                    + (failure.is(ErrorCode.NOPERM)
-                                            ? ". Grant its user +hgetall and ~" + MetadataKeys.PREFIX + "*"
-                                            : "")
-                            : null);
+                    records instanceof Reply.Failure failure ? describeRefusal(probe, failure) : null);
         }
+    }
+
+    private static Set<String> replicationIdsOf(ServerAccess access, List<ServerFacts> primaries) {
+        Set<String> replicationIds = new HashSet<>();
+        access.shards().forEach(shard -> replicationIds.addAll(ShardNodes.replicationIds(shard)));
+        primaries.stream()
+                .flatMap(server -> Stream.of(server.text("master_replid"), server.text("master_replid2")))
+                .filter(replicationId -> !replicationId.matches("0*"))
+                .forEach(replicationIds::add);
+        return replicationIds;
+    }
+
+    private static String readClusterNodes(ServerConnection node) throws RetryLaterException, InterruptedException {
+        return Objects.requireNonNullElse(
+                Readiness.call(node, RespCommand.of("CLUSTER", "NODES")).string(), "");
+    }
+
+    private static String describeRefusal(ServerConnection probe, Reply.Failure failure) {
+        return probe.node() + " does not say whether it is the target of a copy itself: " + failure.text()
+                + (failure.is(ErrorCode.NOPERM) ? ". Grant its user +hgetall and ~" + MetadataKeys.PREFIX + "*" : "");
     }
 
     /** Reads a key of slot 0, even while that slot migrates. Only a permanent error is returned as a reply. */

@@ -171,8 +171,8 @@ final class CatchUp implements StreamApplier.Inspector {
         }
         if (step == Step.FALL_BEHIND) {
             applier.drain(); // the commands that were planned with true times go first
-            // The argument is true in REPAIRING and LIVE, where no key has grace.
-            fallBehind(LiveDecision.mayRepair(stage));
+            boolean nothingHasGrace = LiveDecision.mayRepair(stage);
+            fallBehind(nothingHasGrace);
         } else if (step == Step.RESTORE_TIMES) {
             planner.delayExpiry(false);
             restoreTask = newRestoreTask();

@@ -28,6 +28,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashSet;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -45,20 +46,12 @@ import org.jspecify.annotations.Nullable;
  * is already gone there.
  */
 final class EarlyExpiryDetector {
-    /* While a copy lags, it extends the expiry times that it writes by a long grace period. But a key written earlier has its true time,
-     * and may expire in the target although the source has renewed it. So each key is looked up in the target when the stream first uses
-     * it. If it is present, it gets grace.
-     *
-     * If it is missing, it is either new or has expired in the target. In the second case, a command such as RPUSH creates a new key in the
-     * target, but appends to the old key at the source. That is harmless as long as the key then expires at the source too, because the
-     * stream deletes it. So a missing key becomes suspect only when the source renews it, or computes another key from it. A key that a
-     * command overwrites as a whole is correct again, and counts as present.
-     *
-     * All this happens before the units (commands or transactions) are applied, so the suspect keys are stored before a crash can lose
-     * them.
-     *
-     * Memory is bounded. A present key can be forgotten: it is looked up again, and at worst counts as missing. A missing key cannot, since
-     * a second lookup could find the recreated key. So if there are too many, every key not known to be present counts as missing. */
+    /* A lagging copy adds a long grace period to the expiry times that it writes, but keys written earlier have none. So the first use of
+     * each key looks it up in the target, before the command is applied:
+     * - Present: the key gets grace.
+     * - Missing: it is new, or has expired early. The latter is harmless if it expires at the source too. So it becomes suspect only when
+     *   the source renews it, or computes another key from it.
+     * - Overwritten as a whole: it is correct again, and counts as present. */
 
     /** The limit on {@code withGrace}. Beyond it the list is dropped, and removing the grace later takes a scan of the target. */
     private static final int MAX_KEYS_WITH_GRACE = 100_000;
@@ -96,13 +89,13 @@ final class EarlyExpiryDetector {
     }
 
     /**
-     * Checks the keys of some units, before any of them is applied.
+     * Checks the keys of some units, before any of them is applied. So the suspect keys are stored before a crash can lose them.
      *
      * @param addsGrace whether existing keys get grace; false while the true times are being restored
      */
     void check(List<ReplicationUnit> units, boolean addsGrace) throws RetryLaterException, InterruptedException {
         forgetIfFull();
-        lookUpNewKeys(units, addsGrace);
+        lookUp(keysToLookUp(units), addsGrace);
         for (ReplicationUnit unit : units) {
             for (int i = 0; i < unit.commandCount(); i++) {
                 RespCommand args = selectedPart(unit, i);
@@ -116,6 +109,10 @@ final class EarlyExpiryDetector {
         }
     }
 
+    /**
+     * Bounds the memory. A present key can be forgotten and looked up again. A missing key cannot, since a second lookup could find it
+     * recreated. So once there are too many, lookups stop, and every key not known to be present counts as missing.
+     */
     private void forgetIfFull() {
         if (present.size() > KeyHashSet.maxKeysForTable(context.memory().bytesPerShard(Use.PRESENT_KEYS))) {
             present = context.newKeySet();
@@ -126,12 +123,8 @@ final class EarlyExpiryDetector {
         }
     }
 
-    /**
-     * Looks up in the target the keys that the stream uses for the first time, except those that it overwrites as a whole. One pipeline
-     * reads their expiry times, and a second adds grace to the keys that expire.
-     */
-    private void lookUpNewKeys(List<ReplicationUnit> units, boolean addsGrace)
-            throws RetryLaterException, InterruptedException {
+    /** The keys that the stream uses for the first time, except those that it overwrites as a whole, each with its target node. */
+    private Map<DatabaseKey, ServerConnection> keysToLookUp(List<ReplicationUnit> units) {
         Map<DatabaseKey, ServerConnection> nodeByKey = new LinkedHashMap<>();
         Set<DatabaseKey> replacedHere = new HashSet<>();
         for (ReplicationUnit unit : units) {
@@ -150,7 +143,7 @@ final class EarlyExpiryDetector {
                     }
                     if (replaced.contains(keyIndex)) {
                         replacedHere.add(key);
-                    } else if (!isKnown(key) && !replacedHere.contains(key) && !nodeByKey.containsKey(key)) {
+                    } else if (needsLookup(key) && !replacedHere.contains(key) && !nodeByKey.containsKey(key)) {
                         int slot = primaries.isSharded() ? args.slot(keyIndex) : 0;
                         nodeByKey.put(
                                 DatabaseKey.of(key.database(), args.bytes(keyIndex)),
@@ -159,6 +152,11 @@ final class EarlyExpiryDetector {
                 }
             }
         }
+        return nodeByKey;
+    }
+
+    private void lookUp(Map<DatabaseKey, ServerConnection> nodeByKey, boolean addsGrace)
+            throws RetryLaterException, InterruptedException {
         if (nodeByKey.isEmpty()) {
             return;
         }
@@ -173,22 +171,24 @@ final class EarlyExpiryDetector {
                 needGrace.put(each.getKey(), each.getValue());
                 timesWithGrace.add(ExpiryGrace.withGrace(expireAtMillis));
             }
-            // -2: the key does not exist
-            recordExistence(each.getKey(), expireAtMillis != -2);
+            recordExistence(each.getKey(), expireAtMillis != ExpiryQuery.NO_SUCH_KEY);
         }
-        int[] next = {0};
+        addGrace(needGrace, timesWithGrace.iterator());
+    }
+
+    private void addGrace(Map<DatabaseKey, ServerConnection> needGrace, Iterator<Long> timesWithGrace)
+            throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> replies = sendAll(
                 needGrace,
-                (key, node) -> node.send(
-                        RespCommand.of(PEXPIREAT, key.bytes(), ascii(Long.toString(timesWithGrace.get(next[0]++))))));
-        index = 0;
+                (key, node) ->
+                        node.send(RespCommand.of(PEXPIREAT, key.bytes(), ascii(Long.toString(timesWithGrace.next())))));
+        int index = 0;
         for (Map.Entry<DatabaseKey, ServerConnection> each : needGrace.entrySet()) {
             recordGrace(each.getKey());
-            if (each.getValue()
-                            .await(replies.get(index++), RespCommand.of(PEXPIREAT))
-                            .number(-2)
-                    == 0) {
-                recordExistence(each.getKey(), false); // it expired in between
+            Reply reply = each.getValue().await(replies.get(index++), RespCommand.of(PEXPIREAT));
+            boolean expiredSinceLookup = reply.number(-1) == 0;
+            if (expiredSinceLookup) {
+                recordExistence(each.getKey(), /* exists= */ false);
             }
         }
     }
@@ -219,11 +219,11 @@ final class EarlyExpiryDetector {
         }
     }
 
-    private boolean isKnown(DatabaseKey key) {
-        return missing == null
-                || isFlushed(key.database(), key.name())
-                || present.contains(key.database(), key.name().duplicate())
-                || missing.contains(key.database(), key.name().duplicate());
+    private boolean needsLookup(DatabaseKey key) {
+        return missing != null
+                && !isFlushed(key.database(), key.name())
+                && !present.contains(key.database(), key.name().duplicate())
+                && !missing.contains(key.database(), key.name().duplicate());
     }
 
     private boolean isFlushed(int database, ByteBuffer name) {
@@ -262,22 +262,19 @@ final class EarlyExpiryDetector {
         }
     }
 
-    /**
-     * Marks a missing key as suspect if the command renews it or uses it as an input. The inputs are the first key of a command such as
-     * RENAME, COPY or LMOVE (TRANSFERRED), and the keys of a command such as ZUNIONSTORE (COMPUTED).
-     */
+    /** Marks a missing key as suspect if the command renews it or uses it as an input. */
     private void trackKeys(ReplicatedCommand command, RespCommand args, int database) {
         int[] keys = keyIndexes(command, args);
         boolean renews = setsExpiry(command, args) || command == ReplicatedCommand.PERSIST;
         boolean passesExpiryOn = transfersExpiry(command);
-        boolean reads = passesExpiryOn
-                || command.crossSlotRule() == CrossSlotRule.COMPUTED
-                || command.crossSlotRule() == CrossSlotRule.TRANSFERRED;
+        boolean readsAllKeys = command.crossSlotRule() == CrossSlotRule.COMPUTED; // such as ZUNIONSTORE
+        boolean movesElements = command.crossSlotRule() == CrossSlotRule.TRANSFERRED; // such as LMOVE
+        boolean readsFirstKey = passesExpiryOn || movesElements;
         Set<Integer> replaced = replacedKeyIndexes(command, args, keys);
         int destinationDatabase = EffectDecision.destinationDatabaseOf(command, args);
         for (int i = 0; i < keys.length; i++) {
             int keyIndex = keys[i];
-            boolean isInput = reads && (i == 0 || command.crossSlotRule() == CrossSlotRule.COMPUTED);
+            boolean isInput = readsAllKeys || (readsFirstKey && i == 0);
             if (replaced.contains(keyIndex)) {
                 present.add(database, args.view(keyIndex));
             } else if ((renews || isInput) && isMissing(database, args.view(keyIndex))) {

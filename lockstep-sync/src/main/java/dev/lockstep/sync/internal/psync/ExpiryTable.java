@@ -4,8 +4,9 @@ import dev.lockstep.sync.internal.key.SipHash;
 import java.nio.ByteBuffer;
 
 /**
- * A lossy hash table of up to 2 MB that maps keys to their expiry times in the target. When full, it keeps those that expire soonest. About
- * one key in 500,000 is mistaken for another. Confined to one thread.
+ * Remembers when keys expire in the target, so that {@link LateWriteDetector} can tell without a query that a write came too late. It is a
+ * lossy hash table of up to 2 MB: when full, it keeps the keys that expire soonest, and about one key in 500,000 is mistaken for another.
+ * Confined to one thread.
  */
 final class ExpiryTable {
     /* A key's hash selects a row. Each cell holds a fingerprint (other bits of the hash) above the time in milliseconds; 0 is empty. */
@@ -24,9 +25,7 @@ final class ExpiryTable {
     private long[] cells = new long[0];
     private boolean scanned;
 
-    // Set by remove() for its key, and then used by put().
-    private int rowStart;
-    private long fingerprint;
+    private record Location(int rowStart, long fingerprint) {}
 
     /** @param maxBytes how much of the heap it may take */
     ExpiryTable(SipHash hash, long maxBytes) {
@@ -36,15 +35,14 @@ final class ExpiryTable {
 
     /** Forgets a key, and returns its time or {@link #UNKNOWN}. */
     long remove(int database, ByteBuffer key) {
-        hash.reset();
-        hash.add(database);
-        hash.add(key);
-        hash.finish();
-        rowStart = (int) hash.low() & (size - CELLS_PER_ROW);
-        fingerprint = hash.high() & ~TIME_MASK;
+        return remove(locate(database, key));
+    }
+
+    private long remove(Location location) {
+        int rowStart = location.rowStart();
         for (int i = rowStart; i < Math.min(rowStart + CELLS_PER_ROW, cells.length); i++) {
             long cell = cells[i];
-            if (cell != 0 && (cell & ~TIME_MASK) == fingerprint) {
+            if (cell != 0 && (cell & ~TIME_MASK) == location.fingerprint()) {
                 cells[i] = 0;
                 return cell & TIME_MASK;
             }
@@ -52,28 +50,33 @@ final class ExpiryTable {
         return UNKNOWN;
     }
 
-    /**
-     * Stores a key's expiry time.
-     *
-     * @param expireAtMillis epoch time. The key is only removed if this is not positive, or too far in the future, as are the extended
-     *     times that a lagging copy writes
-     */
+    private Location locate(int database, ByteBuffer key) {
+        hash.reset();
+        hash.add(database);
+        hash.add(key);
+        hash.finish();
+        return new Location((int) hash.low() & (size - CELLS_PER_ROW), hash.high() & ~TIME_MASK);
+    }
+
+    /** Stores a key's expiry time, in epoch milliseconds. Forgets the key instead if it expires never, or after the year 2109. */
     void put(int database, ByteBuffer key, long expireAtMillis, long nowMillis) {
-        remove(database, key);
+        Location location = locate(database, key);
+        remove(location);
         if (expireAtMillis <= 0 || expireAtMillis > TIME_MASK) {
             return;
         }
         cells = cells.length == 0 ? new long[size] : cells;
+        int rowStart = location.rowStart();
         int latest = rowStart;
         for (int i = rowStart; i < rowStart + CELLS_PER_ROW; i++) {
             if (cells[i] == 0 || (cells[i] & TIME_MASK) < nowMillis - STALE_MILLIS) {
-                cells[i] = fingerprint | expireAtMillis;
+                cells[i] = location.fingerprint() | expireAtMillis;
                 return;
             }
             latest = (cells[i] & TIME_MASK) > (cells[latest] & TIME_MASK) ? i : latest;
         }
         if (expireAtMillis < (cells[latest] & TIME_MASK)) {
-            cells[latest] = fingerprint | expireAtMillis;
+            cells[latest] = location.fingerprint() | expireAtMillis;
         }
     }
 

@@ -26,8 +26,8 @@ import java.util.Set;
  */
 final class KeyTranslator {
     /* If source databases A and B are merged into one, a write to a key in A must not overwrite the key of the same name from B. So the
-     * source is asked whether B has that key. It can only report its current state, but that is enough: if B's key is gone by now, the
-     * stream still has its deletion, and the check of that deletion finds A's key, unless that is gone too. */
+     * source is asked whether B has that key. It reports only its current state. If B's key has been deleted since, that DEL
+     * comes later in the stream, and is checked against A in the same way. */
 
     private final SourceReader source;
     private final KeySelection selection;
@@ -67,12 +67,12 @@ final class KeyTranslator {
                 if (command == null) {
                     continue;
                 }
-                int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
+                int destinationDatabase = EffectDecision.destinationDatabaseOf(command, args);
                 int[] keyIndexes = command.keyPositions().indexesOrEmpty(args);
                 for (int keyIndex : keyIndexes) {
-                    int database = otherDatabase >= 0 && keyIndex == keyIndexes[keyIndexes.length - 1]
-                            ? otherDatabase
-                            : unit.database(i);
+                    boolean isDestinationOfMoveOrCopy =
+                            destinationDatabase >= 0 && keyIndex == keyIndexes[keyIndexes.length - 1];
+                    int database = isDestinationOfMoveOrCopy ? destinationDatabase : unit.database(i);
                     if (!selection.mergedWith(database).isEmpty()
                             && selection.selectsSourceKey(new DatabaseKey(database, args.view(keyIndex)))) {
                         written.computeIfAbsent(database, any -> new HashSet<>())
@@ -82,7 +82,7 @@ final class KeyTranslator {
             }
         }
         for (Map.Entry<Integer, Set<ByteBuffer>> keys : written.entrySet()) {
-            requireNoCollision(
+            requireAbsentFromMergedDatabases(
                     keys.getKey(),
                     keys.getValue().stream().map(ByteBuffer::array).toList());
         }
@@ -92,7 +92,8 @@ final class KeyTranslator {
      * Checks keys written in one database against the databases merged with it. A key in both is a conflict that the user must resolve. A
      * key that is now only in the other database could be overwritten by this write, so a new full copy is needed.
      */
-    private void requireNoCollision(int database, List<byte[]> keys) throws RetryLaterException, InterruptedException {
+    private void requireAbsentFromMergedDatabases(int database, List<byte[]> keys)
+            throws RetryLaterException, InterruptedException {
         for (int otherDatabase : selection.mergedWith(database)) {
             List<byte[]> inOtherDatabase = source.existingKeys(otherDatabase, keys);
             List<byte[]> inBothDatabases = source.existingKeys(database, inOtherDatabase);
@@ -114,7 +115,20 @@ final class KeyTranslator {
             return source.read(keys);
         }
         List<SourceReader.Value> values = source.read(toSource(keys));
-        // A key that was not found may have moved to another of the merged databases meanwhile, so locate it again.
+        requireMissingKeysNotMoved(values);
+        return values.stream()
+                .map(value -> new SourceReader.Value(
+                        selection.toTargetKey(value.key()),
+                        value.payload(),
+                        value.expireAtMillis(),
+                        value.replicationId(),
+                        value.offset()))
+                .toList();
+    }
+
+    /** A key that was not found may have moved to another of the merged databases since it was located. */
+    private void requireMissingKeysNotMoved(List<SourceReader.Value> values)
+            throws RetryLaterException, InterruptedException {
         List<SourceReader.Value> missing =
                 values.stream().filter(value -> value.payload() == null).toList();
         List<DatabaseKey> currentKeys = toSource(missing.stream()
@@ -126,14 +140,6 @@ final class KeyTranslator {
                         "the " + selection.toTargetKey(currentKeys.get(i)) + " has appeared in another database");
             }
         }
-        return values.stream()
-                .map(value -> new SourceReader.Value(
-                        selection.toTargetKey(value.key()),
-                        value.payload(),
-                        value.expireAtMillis(),
-                        value.replicationId(),
-                        value.offset()))
-                .toList();
     }
 
     /** The source's keys for keys of the target. If several databases may have one, the source is asked which one does. */

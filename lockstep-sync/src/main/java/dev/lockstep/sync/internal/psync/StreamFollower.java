@@ -110,11 +110,10 @@ final class StreamFollower {
                 generation.arrivals());
         // The keys that permit this process to write must not be moved by a replicated SWAPDB.
         planner.keepInDatabaseZero(context.fence()::keys);
-        // XCLAIM behaves differently before Redis 7.0.
         if (session.reader().isRedisBefore7()) {
-            planner.expectClaimsOfDeletedEntries();
+            planner.setLegacyXclaim(ApplyPlanner.LegacyXclaim.SOURCE);
         } else if (!context.targetFormat().supports(RdbFormat.REDIS_7)) {
-            planner.stripJustIdFromClaims();
+            planner.setLegacyXclaim(ApplyPlanner.LegacyXclaim.TARGET_ONLY);
         }
         CatchUp catchUp =
                 new CatchUp(recordWriter, planner, suspectKeys, lateWrites, expiringKeys, session, generation);

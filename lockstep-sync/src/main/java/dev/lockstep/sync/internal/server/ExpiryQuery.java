@@ -16,6 +16,9 @@ public enum ExpiryQuery {
     ABSOLUTE("PEXPIRETIME"),
     RELATIVE("PTTL");
 
+    /** The expiry time that Redis reports for a key that does not exist. */
+    public static final long NO_SUCH_KEY = -2;
+
     private static final RespCommand TIME = RespCommand.of("TIME");
 
     private final String command;
@@ -64,7 +67,7 @@ public enum ExpiryQuery {
 
     /** Milliseconds since 1970; -1 for a key that does not expire, -2 for none. */
     public long toEpochMillis(Reply reply, long serverNowMillis) {
-        long millis = reply.number(-2);
+        long millis = reply.number(NO_SUCH_KEY);
         return millis < 0 || this == ABSOLUTE ? millis : serverNowMillis + millis;
     }
 }

@@ -25,9 +25,10 @@ public sealed interface Reply {
     /** The text of a status or a bulk string; null for any other reply. */
     default @Nullable String string() {
         byte[] bytes = bytes();
-        return this instanceof Status status
-                ? status.text()
-                : bytes == null ? null : new String(bytes, StandardCharsets.UTF_8);
+        if (this instanceof Status status) {
+            return status.text();
+        }
+        return bytes == null ? null : new String(bytes, StandardCharsets.UTF_8);
     }
 
     /** The integer, or {@code otherwise} for any other reply. */

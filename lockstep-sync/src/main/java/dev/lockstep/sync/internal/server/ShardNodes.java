@@ -42,7 +42,10 @@ public final class ShardNodes {
     public static String primaryIdentity(Shard shard) {
         Node primary = shard.primary();
         Position position = position(shard);
-        return position != null ? position.history() : primary == null ? "" : String.valueOf(primary.runId());
+        if (position != null) {
+            return position.history();
+        }
+        return primary == null ? "" : String.valueOf(primary.runId());
     }
 
     /** The node to replicate from, among the chosen ones: a replica whose link is up, otherwise the primary; none if none answers. */

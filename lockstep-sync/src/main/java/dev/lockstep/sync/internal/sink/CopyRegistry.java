@@ -179,13 +179,16 @@ public final class CopyRegistry {
         return Listing.of(node.call("HGETALL", KEY), node.call("GET", MetadataKeys.UNNAMED.leaseOwnerKey()));
     }
 
-    /**
-     * Restores the entry after a flush or a failover of the target has removed it.
-     *
-     * @param leaseWasGone whether the lease key was missing. An unnamed copy then checks that no named copy has started meanwhile.
-     */
-    void restoreEntry(ServerConnection node, boolean leaseWasGone) throws RetryLaterException, InterruptedException {
-        if (metadataKeys().isNamed() ? registered : leaseWasGone) {
+    /** Restores the entry of a named copy after a flush or a failover of the target has removed it. */
+    void restoreEntry(ServerConnection node) throws RetryLaterException, InterruptedException {
+        if (metadataKeys().isNamed() && registered) {
+            register(node);
+        }
+    }
+
+    /** As {@link #restoreEntry}. An unnamed copy instead checks that no named copy has started while it had no lease. */
+    void restoreAfterLeaseLoss(ServerConnection node) throws RetryLaterException, InterruptedException {
+        if (!metadataKeys().isNamed() || registered) {
             register(node);
         }
     }

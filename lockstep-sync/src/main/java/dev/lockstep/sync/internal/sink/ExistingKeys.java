@@ -58,11 +58,8 @@ public final class ExistingKeys {
 
     /**
      * Throws if the target has any selected key ({@code --existing fail}).
-     *
-     * @param subject the subject of "brought them" in the error message, such as "no copy has"
-     * @param extraAdvice appended to the error message; may be empty
      */
-    public void requireNone(String subject, String extraAdvice) throws RetryLaterException, InterruptedException {
+    public void requireNone(Operation operation) throws RetryLaterException, InterruptedException {
         KeyCounter counter = count(Integer.MAX_VALUE);
         if (counter.hasStagedKeys) {
             context.warnings()
@@ -73,11 +70,26 @@ public final class ExistingKeys {
             throw new SyncException("The target has " + (counter.keys < MAX_COUNTED_KEYS ? "" : "at least ")
                     + String.format(Locale.ROOT, "%,d", counter.keys)
                     + " keys already, such as '" + counter.example + "' (database " + counter.database
-                    + "), and " + subject + " brought them; expected none (--existing fail). "
+                    + "), and " + operation.origin + "; expected none (--existing fail). "
                     + (context.selection().isAll()
                             ? "Empty it, or begin with --existing replace, which removes what the source does not have, or --existing wipe"
                             : "Begin with --existing replace, which replaces the selected keys and leaves all others alone")
-                    + extraAdvice);
+                    + operation.advice);
+        }
+    }
+
+    /** What needs the target to be empty, with its parts of the error message. */
+    public enum Operation {
+        FIRST_COPY("no copy has brought them", ""),
+        COPY_OVER_OTHER_SOURCE("a copy from another source has brought them", ""),
+        LOAD("the files have not brought them", ". --existing keep adds only the keys that are missing");
+
+        private final String origin;
+        private final String advice;
+
+        Operation(String origin, String advice) {
+            this.origin = origin;
+            this.advice = advice;
         }
     }
 

@@ -58,17 +58,17 @@ public final class Membership {
         return options.assignment != null && options.assignment.equals(SlotAssignment.read(node, metadataKeys));
     }
 
-    /**
-     * Returns why this process may no longer write; null if it may. Restores a member's assignment in a target that was emptied.
-     *
-     * @param leaseWasGone whether this process found its lease key missing. A single process must then check that no members have started
-     *     meanwhile.
-     */
+    /** Returns why this process may no longer write; null if it may. Restores a member's assignment in a target that was emptied. */
     @Nullable
-    String rejectionReason(ServerConnection node, boolean leaseWasGone)
-            throws RetryLaterException, InterruptedException {
+    String recheck(ServerConnection node) throws RetryLaterException, InterruptedException {
+        return options.assignment == null ? null : recheckAfterLeaseLoss(node);
+    }
+
+    /** As {@link #recheck}. A single process also checks that no members have started while it had no lease. */
+    @Nullable
+    String recheckAfterLeaseLoss(ServerConnection node) throws RetryLaterException, InterruptedException {
         SlotAssignment ownAssignment = options.assignment;
-        if (outlivesAssignment || (ownAssignment == null && !leaseWasGone)) {
+        if (outlivesAssignment) {
             return null;
         }
         SlotAssignment stored = SlotAssignment.read(node, metadataKeys);

@@ -41,6 +41,11 @@ public record ShardRecord(
     /** What a key-by-key copy, which has no snapshot, stores as the snapshot id. */
     public static final String KEYWISE = "keywise";
 
+    private static final String COPY_ID_FIELD = "generation";
+    private static final String REPLICATION_ID_FIELD = "history";
+    private static final String SNAPSHOT_POSITION_FIELD = "mark";
+    private static final String REPAIRS_FIELD = "mends";
+
     /** Where the work resumes. The phase goes back if work must be repeated. */
     public enum Phase {
         /** The snapshot is being copied. */
@@ -161,16 +166,15 @@ public record ShardRecord(
             }
         }
         try {
-            // The stored names are explained at toString().
             return new ShardRecord(
                     shardNumber,
-                    Long.parseLong(field(fields, "generation")),
+                    Long.parseLong(field(fields, COPY_ID_FIELD)),
                     Phase.valueOf(field(fields, "phase")),
-                    field(fields, "history"),
+                    field(fields, REPLICATION_ID_FIELD),
                     Long.parseLong(field(fields, "offset")),
                     Integer.parseInt(field(fields, "database")),
-                    Long.parseLong(field(fields, "mark")),
-                    Integer.parseInt(field(fields, "mends")),
+                    Long.parseLong(field(fields, SNAPSHOT_POSITION_FIELD)),
+                    Integer.parseInt(field(fields, REPAIRS_FIELD)),
                     field(fields, "snapshot"),
                     parseRanges(field(fields, "slots")));
         } catch (IllegalArgumentException e) {
@@ -208,16 +212,19 @@ public record ShardRecord(
         return new SlotRange(Integer.parseInt(text.substring(0, dash)), Integer.parseInt(text.substring(dash + 1)));
     }
 
-    /**
-     * Returns the text that is stored in the target. It writes {@code copyId} as "generation", {@code replicationId} as "history",
-     * {@code snapshotPosition} as "mark", and {@code repairs} as "mends".
-     */
+    /** Returns the text that is stored in the target. */
     @Override
     public String toString() {
-        return "generation=" + copyId + " phase=" + phase + " history=" + replicationId
-                + " offset=" + offset + " database=" + database + " mark=" + snapshotPosition + " mends=" + repairs
-                + " snapshot="
-                + snapshotId + " slots="
-                + formatRanges(slots);
+        return String.join(
+                " ",
+                COPY_ID_FIELD + "=" + copyId,
+                "phase=" + phase,
+                REPLICATION_ID_FIELD + "=" + replicationId,
+                "offset=" + offset,
+                "database=" + database,
+                SNAPSHOT_POSITION_FIELD + "=" + snapshotPosition,
+                REPAIRS_FIELD + "=" + repairs,
+                "snapshot=" + snapshotId,
+                "slots=" + formatRanges(slots));
     }
 }

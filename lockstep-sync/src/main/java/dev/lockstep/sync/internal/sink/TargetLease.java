@@ -26,8 +26,8 @@ import org.slf4j.LoggerFactory;
  * processes, its members. Each member then has a lease, in addition to the lease of the whole copy.
  */
 public final class TargetLease {
-    /* A paused process does not know that its lease has expired, and its requests may still be in transit. The Fence keeps the target from
-     * executing them.
+    /* A paused process does not know that its lease has expired, and its requests may still be in transit. The class Fence keeps the
+     * target from executing them.
      * The lease is in slot 0 of the target, where a failover may lose it. A renewal handles these cases:
      * 1. The lease names this process: extend it.
      * 2. It names another process, or is missing and the epoch has changed: stop.
@@ -121,7 +121,7 @@ public final class TargetLease {
             pollOwner(node, renewalDetector);
         }
         epoch = node.call("INCR", epochKey).number(0);
-        confirmMembership(node, false);
+        stopIfRejected(membership.recheck(node));
     }
 
     /** Waits until nobody holds the lease. It writes nothing, and so works on a server that is out of memory. */
@@ -153,14 +153,7 @@ public final class TargetLease {
         Thread.sleep(LeaseRenewalDetector.POLL_MILLIS);
     }
 
-    /**
-     * Throws if the target's assignment of slots to members no longer lets this process write.
-     *
-     * @param leaseWasGone whether the lease key was found missing
-     */
-    private void confirmMembership(ServerConnection node, boolean leaseWasGone)
-            throws RetryLaterException, InterruptedException {
-        String rejection = membership.rejectionReason(node, leaseWasGone);
+    private void stopIfRejected(@Nullable String rejection) {
         if (rejection != null) {
             lostReason = rejection;
             throwIfLost();
@@ -176,22 +169,15 @@ public final class TargetLease {
             throws RetryLaterException, InterruptedException {
         String serverRunId = runId(node); // read first, so that the renewal confirms that this server is the target
         renew(node);
-        // An address may resolve to an unrelated server while this connection still reaches the target.
-        knownRunIds = targetRunIds.contains(serverRunId) ? targetRunIds : Set.of(serverRunId);
+        // After a DNS change, the topology may list unrelated servers while this connection still reaches the target.
+        boolean topologyShowsTarget = targetRunIds.contains(serverRunId);
+        knownRunIds = topologyShowsTarget ? targetRunIds : Set.of(serverRunId);
     }
 
     void renew(ServerConnection node) throws RetryLaterException, InterruptedException {
         String holder = node.call("GET", leaseKey).string();
-        if (holder == null && canReacquire(node)) {
-            // Restores the entry in the list of named copies before any other key, so that the other copies recognise
-            // the server. (true: the lease was gone)
-            registry.restoreEntry(node, true);
-            confirmMembership(node, true);
-            node.call("SET", leaseKey, owner, "NX", "PX", LEASE_MILLIS);
-            holder = node.call("GET", leaseKey).string();
-            if (owner.equals(holder)) {
-                node.call("SET", epochKey, Long.toString(epoch), "NX");
-            }
+        if (holder == null && verifyMayReacquire(node)) {
+            holder = reacquire(node);
         }
         if (!owner.equals(holder)) {
             lostReason = "This process no longer copies to the target: " + (holder == null ? "a later one" : holder)
@@ -199,8 +185,20 @@ public final class TargetLease {
             throwIfLost();
         }
         node.call("PEXPIRE", leaseKey, LEASE_MILLIS);
-        confirmMembership(node, false);
-        registry.restoreEntry(node, false);
+        stopIfRejected(membership.recheck(node));
+        registry.restoreEntry(node);
+    }
+
+    /** Tries to take the missing lease, and returns its holder. */
+    private @Nullable String reacquire(ServerConnection node) throws RetryLaterException, InterruptedException {
+        registry.restoreAfterLeaseLoss(node); // before any other key, so that the other copies recognise the server
+        stopIfRejected(membership.recheckAfterLeaseLoss(node));
+        node.call("SET", leaseKey, owner, "NX", "PX", LEASE_MILLIS);
+        String holder = node.call("GET", leaseKey).string();
+        if (owner.equals(holder)) {
+            node.call("SET", epochKey, Long.toString(epoch), "NX");
+        }
+        return holder;
     }
 
     /**
@@ -208,25 +206,16 @@ public final class TargetLease {
      *
      * @throws OperatorNeededException if this is another server, with data of its own, or a cut-over has ended the copy
      */
-    private boolean canReacquire(ServerConnection node) throws RetryLaterException, InterruptedException {
+    private boolean verifyMayReacquire(ServerConnection node) throws RetryLaterException, InterruptedException {
         String storedEpoch = node.call("GET", epochKey).string();
         if (storedEpoch != null) {
             return storedEpoch.equals(Long.toString(epoch));
         }
-        // A cut-over hands the target over to the application, and leaves a marker that forbids further copying.
-        String cutOverRejection = CutOverMark.rejectionReason(CutOverMark.read(node), options);
-        if (cutOverRejection != null) { // a later process cut over while this one was frozen
-            lostReason = cutOverRejection;
-            throwIfLost();
-        }
+        // A later process may have handed the target over to the application while this one was frozen.
+        stopIfRejected(CutOverMark.rejectionReason(CutOverMark.read(node), options));
         boolean empty = node.keyspace().isEmpty();
         String serverRunId = runId(node);
-        // A server with data is recognised as the target by its run ID, by the entry of a known named copy, or by this
-        // member's slot assignment.
-        if (!empty
-                && !knownRunIds.contains(serverRunId)
-                && !registry.listsKnownCopy(node)
-                && !membership.isAssignmentStored(node)) {
+        if (!empty && !isRecognisedAsTarget(node, serverRunId)) {
             lostReason = node + " does not know of this copy, and holds other data; expected the server that was copied"
                     + " to so far. If it is to be overwritten, start again";
             throwIfLost();
@@ -234,6 +223,13 @@ public final class TargetLease {
         knownRunIds =
                 Set.of(serverRunId); // set before writing, or another thread would take those keys for foreign data
         return true;
+    }
+
+    private boolean isRecognisedAsTarget(ServerConnection node, String serverRunId)
+            throws RetryLaterException, InterruptedException {
+        return knownRunIds.contains(serverRunId)
+                || registry.listsKnownCopy(node)
+                || membership.isAssignmentStored(node);
     }
 
     private static String runId(ServerConnection node) throws RetryLaterException, InterruptedException {

@@ -177,7 +177,7 @@ public final class TargetSweep {
                 slots,
                 selection,
                 -1,
-                true,
+                /* onlyExpiring= */ true,
                 (primary, database, keys) -> rewriteExpiries(primary, database, keys, rewriter));
     }
 
@@ -233,7 +233,7 @@ public final class TargetSweep {
 
     private TargetKeyScan newScan(int onlyDatabase, TargetKeyScan.PageHandler handler)
             throws RetryLaterException, InterruptedException {
-        return new TargetKeyScan(primaries, slots, selection, onlyDatabase, false, handler);
+        return new TargetKeyScan(primaries, slots, selection, onlyDatabase, /* onlyExpiring= */ false, handler);
     }
 
     private static void remove(TargetNode primary, List<byte[]> keys) throws RetryLaterException, InterruptedException {

@@ -23,13 +23,10 @@ public final class PsyncSourceFactory {
     private final ServerAccess source;
     private final SourceSettings settings;
 
-    /** Shared by all shards, so that their connections batch their socket reads by pausing at the same times. */
+    /** Shared by all shards, so that their socket reads are batched together. */
     private final ServerLinkOpener opener;
 
-    /**
-     * @param psync the name under which each node offers PSYNC, which a managed service may have renamed. Nodes with their own configured
-     *     name are preferred.
-     */
+    /** @param psync the name of PSYNC at each node, since a managed service may have renamed it */
     public PsyncSourceFactory(ServerAccess source, PsyncName psync, LongSupplier wallClockMillis) {
         this.source = source;
         this.opener = source.opener();
@@ -77,9 +74,8 @@ public final class PsyncSourceFactory {
 
             @Override
             public void avoid(NodeAddress node) {
-                // Keep using this replica if a renamed PSYNC is configured for it but not for its primary, which might
-                // refuse the command.
-                if (!settings.psyncName().isConfiguredOnlyForReplica(node, primary())) {
+                boolean primaryMayRefusePsync = settings.psyncName().isConfiguredOnlyForReplica(node, primary());
+                if (!primaryMayRefusePsync) {
                     avoided.add(node);
                 }
             }
@@ -104,12 +100,15 @@ public final class PsyncSourceFactory {
      */
     private static boolean isDetached(Shard shard, NodeAddress node) {
         Node primary = shard.primary();
-        return primary != null
-                && primary.reachable()
-                && !primary.address().equals(node)
-                && shard.replicas().stream()
-                        .filter(replica -> replica.address().equals(node))
-                        .map(Node::info)
-                        .allMatch(info -> info != null && info.role() == Role.PRIMARY);
+        if (primary == null || !primary.reachable() || primary.address().equals(node)) {
+            return false;
+        }
+        boolean isStillReplica = shard.replicas().stream()
+                .anyMatch(replica -> replica.address().equals(node) && !reportsPrimaryRole(replica));
+        return !isStillReplica;
+    }
+
+    private static boolean reportsPrimaryRole(Node node) {
+        return node.info() != null && node.info().role() == Role.PRIMARY;
     }
 }

@@ -11,6 +11,8 @@ import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
 import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.regex.Pattern;
 
 /**
@@ -29,6 +31,9 @@ public record PsyncSupport(Verdict verdict, String reason) {
 
     private static final PsyncSupport SUPPORTED = new PsyncSupport(Verdict.SUPPORTED, "");
     private static final RespCommand PING = RespCommand.of("PING");
+    /** Stands for PSYNC in error messages, since the name of a renamed PSYNC is secret. */
+    private static final RespCommand REDACTED_PSYNC = PING;
+
     /** Matches errors from PSYNC itself, which prove that the command exists and is permitted. */
     private static final Pattern PSYNC_HAS_RUN = Pattern.compile("pending output|not an integer");
 
@@ -67,8 +72,6 @@ public record PsyncSupport(Verdict verdict, String reason) {
         private final NodeAddress node;
         /** Builds the PSYNC command, which a managed service may have renamed. */
         private final PsyncName name;
-        /** The result of the last {@link #attempt}, if that did not throw. */
-        private PsyncSupport attemptResult = SUPPORTED;
 
         NodeProbe(ServerAccess source, NodeAddress node, PsyncName name) {
             this.source = source;
@@ -78,9 +81,13 @@ public record PsyncSupport(Verdict verdict, String reason) {
 
         PsyncSupport run() throws InterruptedException {
             try {
+                AtomicReference<PsyncSupport> lastResult = new AtomicReference<>(SUPPORTED);
                 // findRefusal() may repeat the attempt. It returns the error if that persists, and null on success.
-                String refusal = CommandProbe.findRefusal(source, node, "REPLCONF or " + name, this::attempt);
-                return refusal == null ? attemptResult : new PsyncSupport(Verdict.REFUSED, refusal);
+                String refusal =
+                        CommandProbe.findRefusal(source, node, "REPLCONF or " + name, () -> lastResult.set(attempt()));
+                return refusal == null
+                        ? Objects.requireNonNull(lastResult.get())
+                        : new PsyncSupport(Verdict.REFUSED, refusal);
             } catch (RetryLaterException e) {
                 // A server that refuses only writes, such as one whose memory is used up, may stay so and still
                 // replicate.
@@ -90,33 +97,38 @@ public record PsyncSupport(Verdict verdict, String reason) {
             }
         }
 
-        /** Probes once. Throws if the server rejects REPLCONF or PSYNC; otherwise sets {@link #attemptResult}. */
-        private void attempt() throws RetryLaterException, InterruptedException {
-            attemptResult = SUPPORTED;
+        /** Probes once. Throws if the server rejects REPLCONF or PSYNC. */
+        private PsyncSupport attempt() throws RetryLaterException, InterruptedException {
+            PsyncSupport support = probeCommands();
+            return hidesReplicationId()
+                    ? new PsyncSupport(Verdict.REFUSED, node + " shows no replication ID in INFO")
+                    : support;
+        }
+
+        private PsyncSupport probeCommands() throws RetryLaterException, InterruptedException {
             try (ServerConnection probe = source.probe(node)) {
                 CommandProbe.requireSuccess(probe.callOrError("REPLCONF", "capa", "psync2"), node, "REPLCONF");
                 if (!(probe.callOrError("MULTI") instanceof Reply.Failure noTransaction)) {
-                    // PING only labels error messages here, since the name of a renamed PSYNC is secret.
-                    Reply reply = probe.awaitOrError(probe.send(name.command("?", "-1")), PING);
+                    Reply reply = probe.awaitOrError(probe.send(name.command("?", "-1")), REDACTED_PSYNC);
                     boolean isRedis7OrLater = reply instanceof Reply.Failure failure
                             && NOT_IN_TRANSACTION.matcher(failure.text()).find();
                     requireRecognized(isRedis7OrLater ? probeOutsideTransaction() : reply);
                 } else if (probe.facts().version().atLeast(7, 0)) {
                     requireRecognized(probeOutsideTransaction());
                 } else {
-                    attemptResult =
-                            new PsyncSupport(Verdict.UNKNOWN, node + " answered MULTI with: " + noTransaction.text());
+                    return new PsyncSupport(Verdict.UNKNOWN, node + " answered MULTI with: " + noTransaction.text());
                 }
             }
-            // A reachable node that hides its replication ID cannot be replicated either.
-            if (source.shards().stream()
+            return SUPPORTED;
+        }
+
+        private boolean hidesReplicationId() {
+            return source.shards().stream()
                     .flatMap(Shard::nodes)
                     .anyMatch(known -> known.address().equals(node)
                             && known.runId() != null
                             && known.reachable()
-                            && known.info() == null)) {
-                attemptResult = new PsyncSupport(Verdict.REFUSED, node + " shows no replication ID in INFO");
-            }
+                            && known.info() == null);
         }
 
         /** Pipelines PING, an invalid PSYNC and PING, and returns the reply to PSYNC. */
@@ -125,7 +137,7 @@ public record PsyncSupport(Verdict verdict, String reason) {
                 return probe.awaitOrError(
                         probe.sendAll(List.of(PING, name.command("?", "none"), PING))
                                 .thenApply(replies -> replies.get(1)),
-                        PING);
+                        REDACTED_PSYNC);
             }
         }
 

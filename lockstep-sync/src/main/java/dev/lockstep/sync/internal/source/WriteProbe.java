@@ -44,33 +44,34 @@ final class WriteProbe {
     }
 
     private Activity read(ServerConnection server) throws RetryLaterException, InterruptedException {
-        // Reply 0 is INFO, and reply 1 is INFO commandstats.
         List<Reply> replies = server.callAll(WriteDetector.SAMPLE_COMMANDS);
         InfoText info = replies.get(0).info();
         if (!"master".equals(info.field("role")) || "1".equals(info.field("loading"))) {
             return Activity.UNREACHABLE;
         }
-        Set<String> calledCommands =
-                CommandStats.calls(replies.get(1).info().text()).keySet();
+        InfoText commandStats = replies.get(1).info();
+        Set<String> calledCommands = CommandStats.calls(commandStats.text()).keySet();
         hasCommandStats = !calledCommands.isEmpty();
         boolean restarted = runId != null && !runId.equals(info.field("run_id"));
         if (detector == null || restarted) {
             detector = WriteDetector.from(replies, server);
             runId = info.field("run_id");
-            // There is no earlier sample to compare with, so the result is normally IDLE. But a restart resets the
-            // counters, so every command that they show has run since the previous poll. That is used only without an
-            // AOF, whose replayed transactions are counted too. Consuming commands such as LPOP are ignored, as they
-            // may have changed nothing.
-            return restarted && "0".equals(info.field("aof_enabled"))
-                    ? classify(
-                            calledCommands,
-                            calledCommands.stream()
-                                    .anyMatch(name -> WriteDetector.isKnownToWrite(name)
-                                            && !WriteDetector.isConsumingCommand(name)))
-                    : Activity.IDLE;
+            return restarted ? activitySinceRestart(info, calledCommands) : Activity.IDLE;
         }
         WriteDetector.Verdict verdict = detector.next(replies, server);
         return classify(verdict.commands(), verdict.written() && WriteDetector.hasUsableCounters(replies));
+    }
+
+    /** A restart resets the counters, so they need no earlier sample. */
+    private static Activity activitySinceRestart(InfoText info, Set<String> calledCommands) {
+        boolean mayCountAofReplay = !"0".equals(info.field("aof_enabled"));
+        if (mayCountAofReplay) {
+            return Activity.IDLE;
+        }
+        // A consuming command such as LPOP may have changed nothing.
+        boolean written = calledCommands.stream()
+                .anyMatch(name -> WriteDetector.isKnownToWrite(name) && !WriteDetector.isConsumingCommand(name));
+        return classify(calledCommands, written);
     }
 
     private static Activity classify(Set<String> calledCommands, boolean written) {

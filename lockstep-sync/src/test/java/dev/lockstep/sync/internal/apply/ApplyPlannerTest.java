@@ -100,7 +100,7 @@ class ApplyPlannerTest {
         Reply dropped = new Reply.Many(List.of());
         assertThat(plan(planner, claim).commandsBySlot().get(0).get(0).checkReply(dropped))
                 .isNull();
-        planner.expectClaimsOfDeletedEntries();
+        planner.setLegacyXclaim(ApplyPlanner.LegacyXclaim.SOURCE);
         assertThat(plan(planner, claim).commandsBySlot().get(0).get(0).checkReply(dropped))
                 .isNotNull();
     }
