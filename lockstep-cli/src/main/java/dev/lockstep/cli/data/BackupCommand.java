@@ -80,14 +80,15 @@ public final class BackupCommand implements Callable<Integer> {
             names = "--keep",
             paramLabel = "TIME",
             description =
-                    "How long moments are kept, such as 30d. The two latest runs always stay. Default: as before in this folder; 7d in a new one.",
+                    "How long moments are kept, such as 30d. The two latest snapshots and their writes are always kept. Default: as before in this folder; 7d in a new one.",
             order = 4)
     private Duration retention = Duration.ofDays(7);
 
     @Option(
             names = "--release",
             paramLabel = "NAME",
-            description = "Only let the pinned moment before a loss of keys expire, and end.",
+            description =
+                    "Unpin this moment, and exit. When the source loses many keys, the moment before the loss is pinned: kept beyond --keep.",
             order = 6)
     private @Nullable String momentToRelease;
 
@@ -101,41 +102,49 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(
             names = "--moment",
             paramLabel = "NAME",
-            description = "Only add an exact moment with this name to the backup that is running, and end.",
+            description = "Add an exact moment with this name to the running backup, and exit.",
             order = 6)
     private @Nullable String moment;
 
-    @Option(names = "--once", description = "End as soon as the folder has a new sound moment.", order = 7)
+    @Option(names = "--once", description = "Exit as soon as a new moment can be restored.", order = 7)
     private boolean once;
 
-    @Option(names = "--pack", description = "Pack each closed file with gzip.", order = 8)
+    @Option(names = "--pack", description = "Compress each finished file with gzip.", order = 8)
     private boolean pack;
 
     @Option(
             names = "--after",
             paramLabel = "PROGRAM",
             description =
-                    "Run this program in the folder for each closed file, with the file's path as its one argument.",
+                    "Run this program in the folder for each finished file, with the file's path as its one argument.",
             order = 9)
     private @Nullable Path hookProgram;
 
     @Option(
             names = "--upload-lag",
             paramLabel = "TIME",
-            description = "By how much the copy of --after may be behind, 1m at least. Default: 1h.",
+            description = "How far the files uploaded by --after may lag behind the backup, at least 1m. Default: 1h.",
             order = 9)
     private Duration uploadLag = Duration.ofHours(1);
 
-    @Option(names = "--ignore-source-memory", description = "As for sync.", order = 10)
+    @Option(
+            names = "--ignore-source-memory",
+            description =
+                    "Start even if the replication backlog would fill the source's maxmemory. The source may then refuse writes.",
+            order = 10)
     private boolean ignoreSourceMemory;
 
-    @Option(names = "--psync-command", paramLabel = "NAME", description = "As for sync.", order = 11)
+    @Option(
+            names = "--psync-command",
+            paramLabel = "NAME",
+            description = "The name of PSYNC at the source, if it was renamed there. Default: PSYNC.",
+            order = 11)
     private String psyncCommand = "PSYNC";
 
     @Option(
             names = "--psync-command-at",
             paramLabel = "NODE=NAME",
-            description = "As for sync.",
+            description = "The same for one node, given as HOST:PORT. Can be repeated.",
             converter = NodePsync.Converter.class,
             order = 11)
     private NodePsync[] psyncCommandAt = {};
@@ -162,23 +171,22 @@ public final class BackupCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         Output output = common.output(log);
         if (momentToRelease != null) {
-            // When the source loses keys, the backup pins a restore point from before the loss. release() lets it
-            // expire again.
             Backup.release(folder, momentToRelease);
             output.event(Level.INFO, "The moment '" + momentToRelease + "' now expires as any other");
             printState(output);
             return ExitCode.OK.code();
         }
         Backup backup = common.validate(() -> configureBackup(output));
-        // The arguments: the exit code after Ctrl-C, the task, and what to do after Ctrl-C.
+        ExitCode whenStopped = once || moment != null ? ExitCode.INTERRUPTED : ExitCode.OK;
+        Runnable afterStop = () -> printState(output);
         return StopSignal.run(
-                once || moment != null ? ExitCode.INTERRUPTED : ExitCode.OK,
+                whenStopped,
                 () -> {
                     run(backup, output);
                     printState(output);
                     return ExitCode.OK;
                 },
-                () -> printState(output));
+                afterStop);
     }
 
     private Backup configureBackup(Output output) {

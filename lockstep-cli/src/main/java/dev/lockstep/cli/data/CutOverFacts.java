@@ -43,9 +43,10 @@ record CutOverFacts(
     }
 
     ExitCode exitCode() {
-        return cutOver
-                ? ExitCode.OK
-                : verification.verdict().equals("DIFFERENT") ? ExitCode.FINDINGS : ExitCode.FAILURE;
+        if (cutOver) {
+            return ExitCode.OK;
+        }
+        return verification.verdict().equals("DIFFERENT") ? ExitCode.FINDINGS : ExitCode.FAILURE;
     }
 
     /** @param adviceAfterFailure says how the copy goes on if there is no cut-over */

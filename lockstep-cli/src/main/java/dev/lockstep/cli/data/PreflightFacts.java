@@ -40,9 +40,11 @@ record PreflightFacts(int schemaVersion, String from, String to, boolean ready, 
 
     void print(Output output) {
         for (FindingFacts finding : findings) {
-            String weight = finding.weight().equals("OK")
-                    ? "ok       "
-                    : finding.weight().equals("FAILS") ? "FAILS    " : "warning  ";
+            String weight = switch (finding.weight()) {
+                case "OK" -> "ok       ";
+                case "FAILS" -> "FAILS    ";
+                default -> "warning  ";
+            };
             // inert() makes the text harmless if it is pasted into a shell.
             output.line(weight
                     + ShellText.inert(finding.seen() + (finding.advice().isEmpty() ? "" : ". " + finding.advice())));

@@ -141,7 +141,12 @@ public final class RestoreCommand implements Callable<Integer> {
             order = 11)
     private Rate rate = Rate.NONE;
 
-    @Option(names = "--lose", paramLabel = "WHAT", split = ",", description = "As for sync.", order = 12)
+    @Option(
+            names = "--lose",
+            paramLabel = "WHAT",
+            split = ",",
+            description = "Parts of values to drop if the target cannot hold them; see sync --help.",
+            order = 12)
     private String[] droppedFeatures = {};
 
     @Option(
@@ -181,7 +186,10 @@ public final class RestoreCommand implements Callable<Integer> {
             output.result(facts, facts::print);
             LoadFacts load = facts.load();
             // Exit with FINDINGS (3) if --salvage has skipped data. The load is null with --into.
-            return !facts.leftOut().isEmpty() ? ExitCode.FINDINGS : load == null ? ExitCode.OK : load.exitCode();
+            if (!facts.leftOut().isEmpty()) {
+                return ExitCode.FINDINGS;
+            }
+            return load == null ? ExitCode.OK : load.exitCode();
         });
     }
 

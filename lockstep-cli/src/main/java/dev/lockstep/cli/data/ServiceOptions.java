@@ -3,6 +3,7 @@ package dev.lockstep.cli.data;
 import dev.lockstep.cli.shared.TokenOption;
 import dev.lockstep.watch.Access;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
@@ -53,7 +54,8 @@ final class ServiceOptions {
     private @Nullable Long verifyRate;
 
     Duration interval() {
-        return interval != null ? interval : log ? Duration.ofMinutes(1) : Duration.ofSeconds(1);
+        Duration byDefault = log ? Duration.ofMinutes(1) : Duration.ofSeconds(1);
+        return Objects.requireNonNullElse(interval, byDefault);
     }
 
     boolean isLogEnabled() {

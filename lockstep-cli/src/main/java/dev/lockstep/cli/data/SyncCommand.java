@@ -297,11 +297,9 @@ public final class SyncCommand implements Callable<Integer> {
             return StopSignal.run(ExitCode.INTERRUPTED, () -> preflight(settings, output));
         }
         SyncLog log = new SyncLog(output, serviceOptions.isLogEnabled());
-        // The arguments: the exit code after Ctrl-C, the task, and what to do after Ctrl-C.
-        return StopSignal.run(
-                untilCaughtUp || cutOver ? ExitCode.INTERRUPTED : ExitCode.OK,
-                () -> run(settings, access, verify, log, output),
-                () -> log.logResumePoint(spool == null ? Path.of("lockstep-spool") : spool));
+        ExitCode whenStopped = untilCaughtUp || cutOver ? ExitCode.INTERRUPTED : ExitCode.OK;
+        Runnable afterStop = () -> log.logResumePoint(spool == null ? Path.of("lockstep-spool") : spool);
+        return StopSignal.run(whenStopped, () -> run(settings, access, verify, log, output), afterStop);
     }
 
     private void validateMemberOptions() {
@@ -426,11 +424,12 @@ public final class SyncCommand implements Callable<Integer> {
                 }
             };
             if (untilCaughtUp || cutOver) {
-                // awaitInStep() returns true once the target has caught up with the source.
+                boolean caughtUp;
                 do {
                     onProgress.accept(sync.progress());
                     log.throwIfSourceIsEmpty();
-                } while (!sync.awaitInStep(pollInterval));
+                    caughtUp = sync.awaitInStep(pollInterval);
+                } while (!caughtUp);
                 show.accept(rates.summarize(sync.progress()));
                 return Optional.empty();
             }
@@ -447,16 +446,12 @@ public final class SyncCommand implements Callable<Integer> {
 
     private ExitCode cutOver(Sync sync, Output output) throws InterruptedException {
         AtomicReference<@Nullable VerifyResult> verifyResult = new AtomicReference<>();
-        // A Proof compares source and target, and holds() returns whether they are equal. This one compares most keys
-        // before the pause, and during the pause only those that have changed since.
         Proof incrementalComparison = newVerify().liveProof(verifyResult::set);
         CutOver result;
         try {
-            // For --compare-paused, pass a Proof that implements only holds(). It does no work before the pause, so
-            // every key is compared during the pause.
             result = sync.cutOver(
                     extraPause,
-                    comparePaused ? () -> incrementalComparison.holds() : incrementalComparison,
+                    comparePaused ? onlyDuringPause(incrementalComparison) : incrementalComparison,
                     output.isJson() ? text -> {} : output::line);
         } catch (TopologyException e) { // not a failure to connect: the copy was already running
             throw new SyncException(
@@ -467,6 +462,11 @@ public final class SyncCommand implements Callable<Integer> {
         return report(
                 new OrderedCutOver(deployments.from().toString(), result, Objects.requireNonNull(verifyResult.get())),
                 output);
+    }
+
+    /** Hides the incremental steps of a comparison, so that it reads every key while writes are paused. */
+    private static Proof onlyDuringPause(Proof comparison) {
+        return () -> comparison.holds();
     }
 
     private ExitCode report(OrderedCutOver result, Output output) {

@@ -57,17 +57,19 @@ final class SyncText {
     private static String text(ShardFacts shard) {
         // During the full copy: the snapshot's progress, rate and remaining time. Afterwards: the lag and rate. While
         // connecting: nothing.
-        String details = isCopying(shard)
-                ? snapshot(shard) + ", " + String.format(Locale.ROOT, "%,d", shard.keys()) + " keys"
-                        + (shard.keysPerSecond() == null
-                                ? ""
-                                : ", " + rate(shard)
-                                        + String.format(Locale.ROOT, ", %,d keys/s", shard.keysPerSecond()))
-                        + (shard.secondsLeft() == null ? "" : ", " + formatSeconds(shard.secondsLeft()) + " left")
-                : shard.lagBytes() == null
-                        ? ""
-                        : "lag " + SizeConverter.format(shard.lagBytes()) + ", " + lagTime(shard.lagMillis())
-                                + (shard.bytesPerSecond() == null ? "" : ", " + rate(shard));
+        String details;
+        if (isCopying(shard)) {
+            details = snapshot(shard) + ", " + String.format(Locale.ROOT, "%,d", shard.keys()) + " keys"
+                    + (shard.keysPerSecond() == null
+                            ? ""
+                            : ", " + rate(shard) + String.format(Locale.ROOT, ", %,d keys/s", shard.keysPerSecond()))
+                    + (shard.secondsLeft() == null ? "" : ", " + formatSeconds(shard.secondsLeft()) + " left");
+        } else if (shard.lagBytes() == null) {
+            details = "";
+        } else {
+            details = "lag " + SizeConverter.format(shard.lagBytes()) + ", " + lagTime(shard.lagMillis())
+                    + (shard.bytesPerSecond() == null ? "" : ", " + rate(shard));
+        }
         return shard.shard() + ": " + phase(shard) + (details.isEmpty() ? "" : ", " + details)
                 + (shard.problem() == null ? "" : " (" + shard.problem() + ")");
     }

@@ -50,7 +50,7 @@ import picocli.CommandLine.Parameters;
             "",
             "Exit codes, besides those in ${ROOT-COMMAND-NAME} --help:",
             "  0    equal, or the FOLDER is sound",
-            "  1    a key kept changing, or there was none and --fail-on-empty was given",
+            "  1    a key kept changing, or --fail-on-empty found no key to compare",
             "  3    different, or the FOLDER has damage, a gap or no moment",
             "",
             "Examples:",
@@ -80,8 +80,8 @@ public final class VerifyCommand implements Callable<Integer> {
     @Option(
             names = "--deep",
             description =
-                    "With a FOLDER: also restore it into --to, which must be empty and keeps the data, and count the keys in"
-                            + " which that differs from the living deployment --from.",
+                    "With a FOLDER: also restore it into the empty deployment --to, and count the keys that differ from the running"
+                            + " deployment --from. The restored data stays in --to.",
             order = 2)
     private boolean deep;
 
@@ -89,8 +89,8 @@ public final class VerifyCommand implements Callable<Integer> {
             names = "--max-age",
             paramLabel = "TIME",
             description =
-                    "With the FOLDER of a backup, for a monitor: exit with 0 if its latest moment can be restored and is not older than this,"
-                            + " whatever gaps lie before. Else with 3, as also if its source no longer gets the application's writes.",
+                    "With the FOLDER of a backup, for monitoring: exit with 3 if its latest moment cannot be restored or is older than this,"
+                            + " or if its source no longer gets the application's writes. Otherwise exit with 0, even if there are earlier gaps.",
             order = 2)
     private @Nullable Duration maxAge;
 
@@ -126,7 +126,7 @@ public final class VerifyCommand implements Callable<Integer> {
     @Option(
             names = "--name",
             paramLabel = "N",
-            description = "Number of keys to name at most. All are counted. Default: 100.",
+            description = "Maximum number of keys to list. All are counted. Default: 100.",
             order = 8)
     private @Nullable Integer maxListedKeys;
 
@@ -141,7 +141,8 @@ public final class VerifyCommand implements Callable<Integer> {
             names = "--lose",
             paramLabel = "WHAT",
             split = ",",
-            description = "As for sync. With field-expiry, the expiry times of hash fields are not compared.",
+            description =
+                    "The value of --lose that sync was given. With field-expiry, the expiry times of hash fields are not compared.",
             order = 10)
     private String[] droppedFeatures = {};
 
@@ -163,39 +164,45 @@ public final class VerifyCommand implements Callable<Integer> {
         return StopSignal.run(ExitCode.INTERRUPTED, () -> verifyFolder(files, output));
     }
 
-    /**
-     * Checks the files. With {@code --deep}, also restores them and compares the result with the live deployment. With {@code --max-age},
-     * only the age check decides the exit code.
-     */
     private ExitCode verifyFolder(Path files, Output output) throws InterruptedException {
         LoadProgress progress = new LoadProgress(output, Duration.ofSeconds(1));
-        Verify verify = deep ? common.validate(this::configureVerify) : null;
-        common.rejectOptions(deep ? List.of() : COMPARISON_OPTIONS, "a FOLDER without --deep");
-        Load load = deep
-                ? common.validate(() -> Load.from(files)
-                        .to(deployments.to())
-                        .with(settings -> keys.applyTo(settings).lose(droppedFeatures)))
-                : null;
-        FolderCheck folderCheck = readFolder(files, progress);
-        FileCheck check = folderCheck.files();
+        if (deep) {
+            return restoreAndCompare(files, progress, output);
+        }
+        common.rejectOptions(COMPARISON_OPTIONS, "a FOLDER without --deep");
+        return reportFolder(files, readFolder(files, progress), /* compared= */ null, progress, output);
+    }
+
+    private ExitCode restoreAndCompare(Path files, LoadProgress progress, Output output) throws InterruptedException {
+        Verify verify = common.validate(this::configureVerify);
+        Load load = common.validate(() -> Load.from(files)
+                .to(deployments.to())
+                .with(settings -> keys.applyTo(settings).lose(droppedFeatures)));
+        FolderCheck check = readFolder(files, progress);
+        boolean isRestorable = check.files().verdict().compareTo(FileCheck.Verdict.GAPS) <= 0;
         VerifyFacts compared = null;
-        // Restore only if the files are sound, or have nothing worse than gaps.
-        if (load != null && verify != null && check.verdict().compareTo(FileCheck.Verdict.GAPS) <= 0) {
+        if (isRestorable) {
             load.listener(progress).run();
             compared = VerifyFacts.of(deployments, keys, member, compare(verify, output));
         }
-        // restores() is the time of the latest restore point, if that can be restored. A backup is stale if its source
-        // no longer receives the application's writes.
-        FolderFacts.AgeCheck age = maxAge == null
-                ? null
-                : FolderFacts.AgeCheck.of(
-                        folderCheck.restores(), BackupState.staleReason(files), maxAge, Instant.now());
-        if (age == null) {
+        return reportFolder(files, check, compared, progress, output);
+    }
+
+    private ExitCode reportFolder(
+            Path files, FolderCheck check, @Nullable VerifyFacts compared, LoadProgress progress, Output output) {
+        FolderFacts.AgeCheck age = null;
+        boolean passed;
+        if (maxAge == null) {
             progress.warnIfStale(files);
+            passed = check.files().verdict() == FileCheck.Verdict.SOUND;
+        } else {
+            Optional<Instant> latestRestorable = check.restores();
+            age = FolderFacts.AgeCheck.of(latestRestorable, BackupState.staleReason(files), maxAge, Instant.now());
+            passed = age.ok();
         }
-        FolderFacts facts = FolderFacts.of(check, compared, age);
+        FolderFacts facts = FolderFacts.of(check.files(), compared, age);
         output.result(facts, facts::print);
-        return (age == null ? check.verdict() == FileCheck.Verdict.SOUND : age.ok()) ? ExitCode.OK : ExitCode.FINDINGS;
+        return passed ? ExitCode.OK : ExitCode.FINDINGS;
     }
 
     /**
@@ -218,9 +225,11 @@ public final class VerifyCommand implements Callable<Integer> {
     }
 
     private Verify configureVerify() {
-        common.rejectOptions(
-                folder == null ? List.of("--deep", "--max-age") : List.of("--fail-on-empty", "--member"),
-                folder == null ? "two deployments; name a FOLDER too" : "a FOLDER");
+        if (folder == null) {
+            common.rejectOptions(List.of("--deep", "--max-age"), "two deployments; name a FOLDER too");
+        } else {
+            common.rejectOptions(List.of("--fail-on-empty", "--member"), "a FOLDER");
+        }
         for (String option : List.of("--from", "--to")) {
             if (!common.isGiven(option)) {
                 throw common.usageError("Missing required option: '" + option + "=URI'");

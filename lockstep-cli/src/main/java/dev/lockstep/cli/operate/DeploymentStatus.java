@@ -285,7 +285,10 @@ record DeploymentStatus(
     }
 
     private static String link(ReplicationInfo info) {
-        return info.linkUp() ? "up" : info.syncInProgress() ? "syncing" : "down";
+        if (info.linkUp()) {
+            return "up";
+        }
+        return info.syncInProgress() ? "syncing" : "down";
     }
 
     /** The two servers were asked at different moments, so a replica may seem to be ahead. That counts as no lag. */

@@ -104,10 +104,14 @@ final class StatusText {
                 Table.styled(expectedRole, primary ? BOLD : DEFAULT),
                 node.address(),
                 state(expectedRole, node),
-                primary ? "" : node.lagBytes() == null ? UNKNOWN : SizeConverter.format(node.lagBytes()),
+                primary ? "" : formatBytes(node.lagBytes()),
                 primary ? "" : formatNumber(node.lagSeconds(), " s ago"),
                 link(node),
                 node.version() == null ? UNKNOWN : ShellText.inert(node.version()));
+    }
+
+    private static String formatBytes(@Nullable Long bytes) {
+        return bytes == null ? UNKNOWN : SizeConverter.format(bytes);
     }
 
     private static AttributedString state(String expectedRole, NodeStatus node) {

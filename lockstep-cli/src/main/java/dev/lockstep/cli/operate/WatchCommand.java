@@ -111,8 +111,7 @@ public final class WatchCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        // true: log as a service does, with times and levels.
-        Output output = common.output(true);
+        Output output = common.output(/* asService= */ true);
         if (alarms.isTest()) {
             // The settings require an HTTP address, so the test passes a placeholder: port 0 and no token.
             WatchSettings settings =

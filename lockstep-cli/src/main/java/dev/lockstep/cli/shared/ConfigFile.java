@@ -237,9 +237,14 @@ final class ConfigFile {
         } catch (CharacterCodingException e) {
             throw new IllegalArgumentException(file + " is not text in UTF-8; save it as UTF-8", e);
         } catch (IOException e) {
-            String reason = e instanceof NoSuchFileException
-                    ? "there is no such file"
-                    : e instanceof AccessDeniedException ? "this process may not read it" : e.getMessage();
+            String reason;
+            if (e instanceof NoSuchFileException) {
+                reason = "there is no such file";
+            } else if (e instanceof AccessDeniedException) {
+                reason = "this process may not read it";
+            } else {
+                reason = e.getMessage();
+            }
             throw new IllegalArgumentException("--config " + file + " cannot be read: " + reason, e);
         }
     }

@@ -41,9 +41,10 @@ public final class DurationConverter implements ITypeConverter<Duration> {
         if (seconds == 0 || seconds % 60 != 0) {
             return seconds + "s";
         }
-        return seconds % 86_400 == 0
-                ? time.toDays() + "d"
-                : seconds % 3_600 == 0 ? time.toHours() + "h" : time.toMinutes() + "m";
+        if (seconds % 86_400 == 0) {
+            return time.toDays() + "d";
+        }
+        return seconds % 3_600 == 0 ? time.toHours() + "h" : time.toMinutes() + "m";
     }
 
     private static TypeConversionException invalid(String text) {
