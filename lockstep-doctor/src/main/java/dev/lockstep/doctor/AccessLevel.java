@@ -58,7 +58,7 @@ enum AccessLevel {
         String adminOptions =
                 " --user \"${REDIS_ADMIN:-" + (RedisCli.quoted(user).equals(user) ? user : "default") + "}\""
                         + cli.nodeOptions().substring(userOption.length());
-        // Some commands arrive from the topology module as finished text, so all are rewritten by pattern.
+        // The released Trials.Fix and Finding hold their commands only as text, so these are rewritten by pattern.
         Pattern call = Pattern.compile(
                 "(redis-cli (?:--cluster fix \\S+|--cluster add-node \\S+ \\S+ --cluster-slave|-h \\S+ -p \\d+))"
                         + Pattern.quote(cli.nodeOptions()));

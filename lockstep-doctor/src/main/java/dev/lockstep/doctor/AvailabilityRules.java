@@ -76,11 +76,14 @@ final class AvailabilityRules {
             }
             boolean cluster = facts.isCluster();
             boolean hasNoSlots = shard.shard().slots().isEmpty();
-            String shardSuffix = !cluster
-                    ? ""
-                    : hasNoSlots
-                            ? " of shard " + shard.name()
-                            : " for slots " + SlotRange.text(shard.shard().slots());
+            String shardSuffix;
+            if (!cluster) {
+                shardSuffix = "";
+            } else if (hasNoSlots) {
+                shardSuffix = " of shard " + shard.name();
+            } else {
+                shardSuffix = " for slots " + SlotRange.text(shard.shard().slots());
+            }
 
             // While it loads, a server reports an unrelated replication ID, and so does not count as the primary.
             Optional<Server> loading = shard.all()

@@ -93,7 +93,7 @@ public record BackupReport(
     /**
      * A copy with an added finding that the backup's source no longer receives the application's writes.
      *
-     * @param reason one sentence with the observation, followed by the advice
+     * @param reason as the backup's file {@code .stale} stores it: one sentence with the observation, followed by the advice
      */
     public BackupReport asStale(String reason) {
         String[] sentences = reason.split("\\. ", 2);

@@ -96,9 +96,14 @@ final class EndpointProbe {
                 && primary.reachable()
                 && deployment.seeds().contains(primary.address())
                 && (primary.runId() != null || primary.info() != null)) {
-            int dials = thorough || !splitBrainAddresses.isEmpty()
-                    ? THOROUGH_DIALS
-                    : checkedAtNanos == null ? INITIAL_DIALS : 1;
+            int dials;
+            if (thorough || !splitBrainAddresses.isEmpty()) {
+                dials = THOROUGH_DIALS;
+            } else if (checkedAtNanos == null) {
+                dials = INITIAL_DIALS;
+            } else {
+                dials = 1;
+            }
             checkedAtNanos = nowNanos;
             sampleConnections(primary, dials);
         }

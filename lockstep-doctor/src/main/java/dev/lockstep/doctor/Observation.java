@@ -97,7 +97,7 @@ public final class Observation implements AutoCloseable {
 
     /** Evaluates the state rules now. The first call waits briefly until every server has been polled. */
     public Snapshot snapshot() {
-        ObservedFacts facts = collectFacts(Rule.stateRules(), false);
+        ObservedFacts facts = collectFacts(Rule.stateRules());
         return snapshot(facts, Rule.evaluate(Rule.stateRules(), facts));
     }
 
@@ -106,16 +106,16 @@ public final class Observation implements AutoCloseable {
      * as a late reply or a migrating slot.
      */
     public Snapshot settledSnapshot() {
-        ObservedFacts first = collectFacts(Rule.stateRules(), false);
+        ObservedFacts first = collectFacts(Rule.stateRules());
         if (Rule.evaluate(Rule.stateRules(), first).isEmpty() && mayMissAReplica(first)) {
             pause(RECHECK_DELAY_MILLIS);
-            first = collectFacts(Rule.stateRules(), false);
+            first = collectFacts(Rule.stateRules());
         }
         if (Rule.evaluate(Rule.stateRules(), first).isEmpty()) {
             return snapshot(first, List.of());
         }
         pause(RECHECK_DELAY_MILLIS);
-        ObservedFacts second = collectFacts(Rule.stateRules(), false);
+        ObservedFacts second = collectFacts(Rule.stateRules());
         return snapshot(second, Rule.persistentFindings(Rule.stateRules(), second, first));
     }
 
@@ -136,11 +136,11 @@ public final class Observation implements AutoCloseable {
     /** As {@link #setUpFindings}, but also lists the rules that could not be checked. */
     public Report setUpReport() {
         // Two samples of INFO are needed to measure write rates.
-        ObservedFacts first = collector.collect(Set.of(Query.INFO), false, System.nanoTime());
+        ObservedFacts first = collector.collect(Set.of(Query.INFO), /* thorough= */ false, System.nanoTime());
         pause(RECHECK_DELAY_MILLIS);
         List<Rule> rules =
                 Rule.all().stream().filter(rule -> !rule.isStateRule()).toList();
-        ObservedFacts second = collectFacts(rules, false);
+        ObservedFacts second = collectFacts(rules);
         return Report.of(deployment, rules, second, Rule.evaluate(rules, second.comparedWith(first)));
     }
 
@@ -154,9 +154,9 @@ public final class Observation implements AutoCloseable {
             }
             // The servers that answer are examined anyway. A finding says why there is no primary.
         }
-        ObservedFacts first = collectFacts(Rule.stateRules(), true);
+        ObservedFacts first = collectFactsThoroughly(Rule.stateRules());
         pause(RECHECK_DELAY_MILLIS);
-        ObservedFacts second = collectFacts(Rule.all(), true);
+        ObservedFacts second = collectFactsThoroughly(Rule.all());
         return Report.of(deployment, Rule.all(), second, Rule.persistentFindings(Rule.all(), second, first));
     }
 
@@ -171,14 +171,16 @@ public final class Observation implements AutoCloseable {
                 UncheckedRules.of(Rule.stateRules(), facts));
     }
 
-    /**
-     * Runs the queries that these rules need.
-     *
-     * @param thorough whether to also test logins, and to query servers that seem unreachable
-     */
-    private ObservedFacts collectFacts(List<Rule> rules, boolean thorough) {
+    /** Runs the queries that these rules need. */
+    private ObservedFacts collectFacts(List<Rule> rules) {
         awaitDiscovery();
-        return collector.collect(Rule.requiredQueries(rules), thorough, System.nanoTime());
+        return collector.collect(Rule.requiredQueries(rules), /* thorough= */ false, System.nanoTime());
+    }
+
+    /** Also tests logins, and queries servers that seem unreachable. */
+    private ObservedFacts collectFactsThoroughly(List<Rule> rules) {
+        awaitDiscovery();
+        return collector.collect(Rule.requiredQueries(rules), /* thorough= */ true, System.nanoTime());
     }
 
     private void awaitDiscovery() {

@@ -112,9 +112,10 @@ final class ServerInspector {
         if (ErrorReplies.isUnsupported(error)) {
             return "it does not offer " + query.command() + ": " + error;
         }
-        return error == null
-                ? describeFailure(failure)
-                : ErrorCode.of(error) == ErrorCode.NOPERM ? "its user lacks the permission " + query.permission : error;
+        if (error == null) {
+            return describeFailure(failure);
+        }
+        return ErrorCode.of(error) == ErrorCode.NOPERM ? "its user lacks the permission " + query.permission : error;
     }
 
     private static String describeFailure(Throwable failure) {

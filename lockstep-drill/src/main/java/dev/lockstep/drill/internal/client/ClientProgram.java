@@ -32,7 +32,6 @@ final class ClientProgram implements PodMain.Program<CallCount> {
     List<Key> connect(Setup setup, NodeRoles currentRoles) {
         roles = currentRoles;
         String endpoint = setup.endpoint();
-        // The last argument, basicCallsOnly, is false: the workload uses all of Lockstep's features.
         ClientAdapter.Context context = new ClientAdapter.Context(
                 setup.uris(),
                 endpoint == null ? null : new DrillEndpoint(endpoint),
@@ -40,7 +39,7 @@ final class ClientProgram implements PodMain.Program<CallCount> {
                 () -> System.nanoTime() - originNanos,
                 port -> Objects.requireNonNull(roles).primaryPorts().contains(port),
                 name -> Objects.requireNonNull(roles).shardNamed(name),
-                false);
+                /* basicCallsOnly= */ false);
         DrillSettings.Load load = new DrillSettings.Load(setup.threads(), setup.rate(), setup.timeout());
         clients = new InProcessClients(InProcessClients.DEFAULT_CLIENTS, context, load, setup.seed());
         return clients().keys();

@@ -23,7 +23,12 @@ final class Workload {
      * @param value the value to write or append; 0 for other operations
      * @param handOver whether to continue in a new session, created from the current one's token, before the call
      */
-    record PlannedCall(Op op, Key key, long value, boolean handOver) {}
+    record PlannedCall(Op op, Key key, long value, boolean handOver) {
+
+        static PlannedCall inSameSession(Op op, Key key, long value) {
+            return new PlannedCall(op, key, value, /* handOver= */ false);
+        }
+    }
 
     Workload(Actor actor, ActorGroup actors, WorkloadKeys keyspace, long seed) {
         this.actor = actor;
@@ -60,13 +65,13 @@ final class Workload {
                     ++sequenceByRegister[lastWrittenRegister],
                     random.nextInt(100) == 0);
         } else if (roll < 31) {
-            return new PlannedCall(Op.INCREMENT, keyspace.counter(thread), 0, false);
+            return PlannedCall.inSameSession(Op.INCREMENT, keyspace.counter(thread), 0);
         } else if (roll < 36) {
-            return new PlannedCall(Op.APPEND, keyspace.list(thread), ++appended, false);
+            return PlannedCall.inSameSession(Op.APPEND, keyspace.list(thread), ++appended);
         } else if (roll < 38) {
-            return new PlannedCall(Op.APPEND_DURABLE, keyspace.durableList(thread), ++appendedDurably, false);
+            return PlannedCall.inSameSession(Op.APPEND_DURABLE, keyspace.durableList(thread), ++appendedDurably);
         } else if (roll < 40) {
-            return new PlannedCall(Op.APPEND_TO_ONE, keyspace.oneReplicaList(thread), ++appendedToOne, false);
+            return PlannedCall.inSameSession(Op.APPEND_TO_ONE, keyspace.oneReplicaList(thread), ++appendedToOne);
         }
         Op op = roll < 68 ? Op.READ_REPLICA : roll < 80 ? Op.READ_SESSION : roll < 91 ? Op.READ_NEAR : Op.READ_PRIMARY;
         return read(op, chooseRegisterToRead());
@@ -80,7 +85,7 @@ final class Workload {
             case READ_NEAR, READ_BOUNDED, READ_NEAR_BOUNDED -> Op.READ_SESSION;
             default -> next.op();
         };
-        return new PlannedCall(op, next.key(), next.value(), false);
+        return PlannedCall.inSameSession(op, next.key(), next.value());
     }
 
     private PlannedCall read(Op op, Key key) {

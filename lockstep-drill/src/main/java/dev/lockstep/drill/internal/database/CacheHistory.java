@@ -74,7 +74,16 @@ record CacheHistory(
     record FinalRowState(List<Read> reads, RowVersion stored) {}
 
     /** A call that ended with an exception. */
-    record Failure(long atNanos, String reason, boolean isRead) implements Serializable {}
+    record Failure(long atNanos, String reason, boolean isRead) implements Serializable {
+
+        static Failure ofRead(long atNanos, String reason) {
+            return new Failure(atNanos, reason, true);
+        }
+
+        static Failure ofWrite(long atNanos, String reason) {
+            return new Failure(atNanos, reason, false);
+        }
+    }
 
     /** The latency that the cache added to a transaction. */
     record CommitOverhead(long fromNanos, long nanos) implements Serializable {}

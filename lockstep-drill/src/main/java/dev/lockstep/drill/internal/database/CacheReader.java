@@ -38,8 +38,7 @@ final class CacheReader {
                     ? Collections.singletonMap(rows.get(0), cache.get(rows.get(0)))
                     : cache.getAll(rows);
         } catch (Exception e) {
-            // The flag marks the failed call as a read.
-            counters.recordFailure(new Failure(nanoClock.getAsLong(), CacheRun.describeFailure(e), true));
+            counters.recordFailure(Failure.ofRead(nanoClock.getAsLong(), CacheRun.describeFailure(e)));
             return false;
         }
         long returnedNanos = nanoClock.getAsLong();

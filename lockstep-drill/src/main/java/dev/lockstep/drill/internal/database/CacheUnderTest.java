@@ -59,15 +59,24 @@ record CacheUnderTest(
 
     /** Writers without a cache, which are the baseline for the writers of the caches. */
     static final CacheUnderTest NONE =
-            new CacheUnderTest("no cache", Promise.SINCE_COMMIT, true, List.of(), setup -> new NoCacheAdapter());
+            control("no cache", Promise.SINCE_COMMIT, List.of(), setup -> new NoCacheAdapter());
 
     /** A cache that is invalidated by following the database's replication log. */
-    static final CacheUnderTest FOLLOWED = new CacheUnderTest(
+    static final CacheUnderTest FOLLOWED = judged(
             "followed",
             Promise.AFTER_BOUND,
-            false,
             settings("writers tell nobody", LogFollowingAdapter::spec),
             LogFollowingAdapter::connect);
+
+    private static CacheUnderTest judged(
+            String name, Promise promise, List<String> settings, CacheAdapter.Connector connector) {
+        return new CacheUnderTest(name, promise, /* isControl= */ false, settings, connector);
+    }
+
+    private static CacheUnderTest control(
+            String name, Promise promise, List<String> settings, CacheAdapter.Connector connector) {
+        return new CacheUnderTest(name, promise, /* isControl= */ true, settings, connector);
+    }
 
     /** The caches that a drill with this setup runs, Lockstep's first. */
     static List<CacheUnderTest> of(DatabaseSetup setup) {
@@ -81,31 +90,27 @@ record CacheUnderTest(
     /** Lockstep's two consistency levels, and the two conventional cache-aside strategies that run for comparison. */
     static List<CacheUnderTest> all() {
         return List.of(
-                new CacheUnderTest(
+                judged(
                         NEVER_OLDER,
                         Promise.SINCE_COMMIT,
-                        false,
                         settings("Changes.beforeCommit(…) before the commit", Agreement.NEVER_OLDER),
                         setup -> ReadThroughAdapter.connect(setup, Agreement.NEVER_OLDER)),
-                new CacheUnderTest(
+                judged(
                         SOON_EQUAL,
                         Promise.SINCE_NOTIFIED,
-                        false,
                         settings("Changes.afterCommit() after the commit", Agreement.SOON_EQUAL),
                         setup -> ReadThroughAdapter.connect(setup, Agreement.SOON_EQUAL)),
-                new CacheUnderTest(
+                control(
                         EVICT,
                         Promise.SINCE_COMMIT,
-                        true,
                         List.of(
                                 "GET, else load and SETEX",
                                 "DEL after the commit, repeated until it was answered",
                                 lettuceDescription()),
                         setup -> new CacheAsideAdapter(setup, false)),
-                new CacheUnderTest(
+                control(
                         DELETE_TWICE,
                         Promise.SINCE_COMMIT,
-                        true,
                         List.of(
                                 "GET, else load and SETEX",
                                 "DEL before the commit, after it, and again " + CacheAsideAdapter.DELAYED_DELETE_MILLIS

@@ -101,8 +101,7 @@ final class CacheWriter {
                 throw e;
             }
         } catch (Exception e) {
-            // The final false marks the failed call as a write.
-            counters.recordFailure(new Failure(nanoClock.getAsLong(), CacheRun.describeFailure(e), false));
+            counters.recordFailure(Failure.ofWrite(nanoClock.getAsLong(), CacheRun.describeFailure(e)));
             return false;
         }
     }

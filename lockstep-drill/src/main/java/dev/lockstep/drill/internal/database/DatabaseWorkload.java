@@ -118,8 +118,11 @@ final class DatabaseWorkload {
         long commitDelayMillis = random.nextInt(5) == 0 ? random.nextInt(9) : 0;
         // Each of the two simulated crashes has a chance of 1 in 25.
         int outcomeRoll = random.nextInt(25);
-        Outcome outcome =
-                outcomeRoll == 0 ? Outcome.CONNECTION_LOST : outcomeRoll == 1 ? Outcome.WRITER_DIED : Outcome.COMPLETED;
+        Outcome outcome = switch (outcomeRoll) {
+            case 0 -> Outcome.CONNECTION_LOST;
+            case 1 -> Outcome.WRITER_DIED;
+            default -> Outcome.COMPLETED;
+        };
         return new Transaction(new CacheAdapter.ChangedRows(rows, clearAll), workMillis, commitDelayMillis, outcome);
     }
 

@@ -88,8 +88,14 @@ public final class ServerPoller implements AutoCloseable {
         } catch (LocalRedisException e) {
             boolean refused = e.getCause() instanceof ConnectException;
             boolean loading = String.valueOf(e.getMessage()).contains("LOADING");
-            NodeLane.State state =
-                    refused ? NodeLane.State.DOWN : loading ? NodeLane.State.CATCHING_UP : NodeLane.State.SILENT;
+            NodeLane.State state;
+            if (refused) {
+                state = NodeLane.State.DOWN;
+            } else if (loading) {
+                state = NodeLane.State.CATCHING_UP;
+            } else {
+                state = NodeLane.State.SILENT;
+            }
             observed.onNoReply(node.name(), state, startNanos);
         } finally {
             pendingPollStartNanos.remove(node.name());

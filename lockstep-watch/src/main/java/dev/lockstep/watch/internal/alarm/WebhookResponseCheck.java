@@ -108,10 +108,14 @@ final class WebhookResponseCheck {
 
     private static String redactedExcerpt(String body, JsonNode json, Collection<String> secrets) {
         JsonNode message = firstPresent(json, "errmsg", "msg", "errors", "message", "error");
-        // Quote the message field of a JSON object, nothing of an HTML page, and otherwise the whole body.
-        String text = json.isObject()
-                ? message.isString() ? message.asString() : message.toString()
-                : body.startsWith("<") ? "" : body;
+        String text;
+        if (json.isObject()) {
+            text = message.isString() ? message.asString() : message.toString();
+        } else if (body.startsWith("<")) {
+            text = ""; // an HTML page
+        } else {
+            text = body;
+        }
         for (String secret : secrets.stream()
                 .sorted(Comparator.comparing(String::length).reversed())
                 .toList()) {

@@ -299,15 +299,25 @@ final class LossDetector {
      * estimated from the recent rate and the average TTL, doubled for safety.
      */
     private long maxExpiredKeys(DataSample previous, DataSample current) {
-        long counted = current.isSameProcess(previous)
-                ? current.lapsed() - previous.lapsed()
-                : current.hasRestartedSince(previous) ? current.lapsed() : 0;
+        long counted;
+        if (current.isSameProcess(previous)) {
+            counted = current.lapsed() - previous.lapsed();
+        } else if (current.hasRestartedSince(previous)) {
+            counted = current.lapsed();
+        } else {
+            counted = 0;
+        }
         double elapsedMillis = Math.max(0, current.at() - previous.at());
         double byRate = elapsedMillis
                 * keyDrops.stream().mapToDouble(KeyDrop::expiriesPerMilli).max().orElse(0);
-        double byTtl = previous.meanTtl() > 0
-                ? previous.expiring() * elapsedMillis / previous.meanTtl()
-                : lastIsFromPreviousRun ? previous.expiring() : 0;
+        double byTtl;
+        if (previous.meanTtl() > 0) {
+            byTtl = previous.expiring() * elapsedMillis / previous.meanTtl();
+        } else if (lastIsFromPreviousRun) {
+            byTtl = previous.expiring();
+        } else {
+            byTtl = 0;
+        }
         return Math.max(counted, Math.min(previous.expiring(), Math.round(2 * Math.max(byRate, byTtl))));
     }
 

@@ -53,7 +53,10 @@ public final class Series {
         int index = indexOf(step);
         int keys = pack(data.keys(), 1);
         // The minimum of both key counts, ignoring an unknown (negative) value.
-        values[index] = values[index] < 0 ? keys : keys < 0 ? values[index] : Math.min(keys, values[index]);
+        boolean isNewMinimum = values[index] < 0 || (keys >= 0 && keys < values[index]);
+        if (isNewMinimum) {
+            values[index] = keys;
+        }
         values[index + 1] = Math.max(values[index + 1], pack(data.usedBytes(), KILOBYTE));
         values[index + 2] = pack(data.maxBytes(), KILOBYTE);
         values[index + 3] = Math.max(values[index + 3], pack(data.writesPerSecond(), 1));

@@ -72,7 +72,10 @@ public record HttpProxy(String host, int port, @Nullable UrlCredentials login) {
 
     private static int port(URI uri) {
         String digits = uri.getRawAuthority().substring(host(uri).length()).replace(":", "");
-        return !digits.isEmpty() ? Integer.parseInt(digits) : uri.getScheme().equalsIgnoreCase("https") ? 443 : 80;
+        if (!digits.isEmpty()) {
+            return Integer.parseInt(digits);
+        }
+        return uri.getScheme().equalsIgnoreCase("https") ? 443 : 80;
     }
 
     HttpURLConnection open(URI target) throws IOException {

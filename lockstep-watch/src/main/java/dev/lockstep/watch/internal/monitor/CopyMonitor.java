@@ -53,7 +53,7 @@ public final class CopyMonitor {
         this.token = token;
         this.rules = new CopyRules(name, maxLag);
         this.results = new AtomicReferenceArray<>(urls.size());
-        this.view = view(false, stored, null, List.of());
+        this.view = view(/* reached= */ false, stored, null, List.of());
     }
 
     public CopyView view() {
@@ -97,12 +97,12 @@ public final class CopyMonitor {
         CopyState state = members.isEmpty() && first.error() == null ? first.state() : CopyMembers.aggregate(members);
         // "Complete" means that each member is reachable at exactly one URL, which also holds for an empty list.
         if (state != null && CopyMembers.isComplete(members)) {
-            view = view(true, rules.evaluate(state, before, nowMillis), state, members);
+            view = view(/* reached= */ true, rules.evaluate(state, before, nowMillis), state, members);
         } else {
             List<Issue> issues = members.isEmpty()
                     ? rules.evaluateUnreachable(first.url() + ": " + first.error(), before, nowMillis)
                     : rules.evaluateIncomplete(members, state, before, nowMillis);
-            view = view(false, issues, state == null ? view.state() : state, members);
+            view = view(/* reached= */ false, issues, state == null ? view.state() : state, members);
         }
     }
 

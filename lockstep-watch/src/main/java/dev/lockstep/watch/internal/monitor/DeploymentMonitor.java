@@ -386,7 +386,10 @@ public final class DeploymentMonitor {
         if (info.role() == Role.PRIMARY) {
             return NodeState.PRIMARY;
         }
-        return info.linkUp() ? NodeState.REPLICA : info.syncInProgress() ? NodeState.FULL_COPY : NodeState.LINK_DOWN;
+        if (info.linkUp()) {
+            return NodeState.REPLICA;
+        }
+        return info.syncInProgress() ? NodeState.FULL_COPY : NodeState.LINK_DOWN;
     }
 
     /** Polls each newly promoted primary whose first write, the end of the outage, has not been seen. Returns whether there is one. */

@@ -123,9 +123,14 @@ public final class DoctorScheduler {
         long ownServers = topology.shards().stream().flatMap(Shard::nodes).count();
         // Examine soon after a change, and otherwise at the regular interval. Until a primary is found (topology
         // version 0), changes cannot be detected, so the minimum interval applies.
-        long delayMillis = !fingerprint.equals(lastFingerprint)
-                ? ownServers * CHANGE_DELAY_MILLIS_PER_SERVER
-                : topology.version() == 0 ? MIN_INTERVAL_MILLIS : intervalMillis;
+        long delayMillis;
+        if (!fingerprint.equals(lastFingerprint)) {
+            delayMillis = ownServers * CHANGE_DELAY_MILLIS_PER_SERVER;
+        } else if (topology.version() == 0) {
+            delayMillis = MIN_INTERVAL_MILLIS;
+        } else {
+            delayMillis = intervalMillis;
+        }
         if (Math.abs(nowMillis - stateCheckedAtMillis) >= delayMillis && running.compareAndSet(false, true)) {
             lastFingerprint = fingerprint;
             boolean includeConfig = Math.abs(nowMillis - configCheckedAtMillis)
