@@ -250,6 +250,12 @@
         <version>0.41.5</version>
       </dependency>
       <dependency>
+        <!-- The version that the binlog library brings. -->
+        <groupId>com.github.luben</groupId>
+        <artifactId>zstd-jni</artifactId>
+        <version>1.5.0-2</version>
+      </dependency>
+      <dependency>
         <groupId>org.mariadb.jdbc</groupId>
         <artifactId>mariadb-java-client</artifactId>
         <version>3.5.6</version>

@@ -195,7 +195,8 @@ public final class CacheSpec<V> {
      * guarantee.
      *
      * @param rules every table that the loader reads, such as {@code offer(product_id), currency(*)}. With a column, its old and new values
-     *     are the changed keys. With {@code *}, any change clears the cache
+     *     are the changed keys. With {@code *}, any change clears the cache. {@code stock(shop_id, sku)} names keys that are lists or
+     *     records, and {@code product('sku:' + sku)} keys with fixed text. Any change of a table evicts the keys that fit none of its rules
      * @param bound the maximum staleness, from a second to an hour
      * @throws IllegalArgumentException if the rules cannot be parsed, or the bound is out of range
      * @see CachedDatabase#followAs

@@ -8,11 +8,9 @@ import java.util.List;
  * @param name the prefix of its Redis keys, in place of the cache's name
  * @param variant usually empty. Readers get only values that were stored with their own variant; writers delete those of any
  * @param parents the names of other namespaces. Clearing one of them clears this one too, for readers that list it
- * @param keysInLog for a cache that {@linkplain CacheSpec#follow follows} the database's log: false if keys may differ from the logged
- *     column values. Their values then expire within the cache's staleness bound
  * @see ReadThrough#in
  */
-public record Namespace(String name, String variant, List<String> parents, boolean keysInLog) {
+public record Namespace(String name, String variant, List<String> parents) {
 
     public Namespace {
         if (name.isBlank()) {
@@ -23,6 +21,6 @@ public record Namespace(String name, String variant, List<String> parents, boole
 
     /** A namespace without a variant and without parents. */
     public static Namespace of(String name) {
-        return new Namespace(name, "", List.of(), true);
+        return new Namespace(name, "", List.of());
     }
 }

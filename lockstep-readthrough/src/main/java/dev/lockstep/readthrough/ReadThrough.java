@@ -58,12 +58,16 @@ public final class ReadThrough<K, V> {
     /** The cache that this object is a view of, or this object. */
     private final ReadThrough<K, V> root;
 
-    /**
-     * Gives the TTL of each namespace's generation tokens. A namespace is a separately clearable part of the cache. Its values are valid
-     * only while they carry a current token, a random ID in Redis, so deleting its generation keys clears it. Null if the cache has a
-     * loader.
-     */
-    private final @Nullable Function<Namespace, GenerationPolicy> namespacePolicies;
+    /** How the keys of a view relate to the rules of a followed cache. */
+    private record KeyOrigin<K>(List<FollowRule> rules, String prefix, Function<? super K, ?> columnValues) {}
+
+    /** The lifetime of other namespaces' generation tokens. Null if the cache has a loader, and so only one namespace. */
+    private final @Nullable GenerationPolicy namespacePolicy;
+
+    private final @Nullable FollowedCache followed;
+
+    /** Null if any rule may apply. */
+    private final @Nullable KeyOrigin<K> keyOrigin;
 
     /** Builds the Redis keys of this object's namespace. */
     private final Keyspace keyspace;
@@ -88,7 +92,9 @@ public final class ReadThrough<K, V> {
     ReadThrough(CacheComponents<K, V> components) {
         root = this;
         changeCount = new LongAdder();
-        namespacePolicies = components.namespacePolicies();
+        namespacePolicy = components.namespacePolicy();
+        followed = components.followed();
+        keyOrigin = null;
         keyspace = components.keyspace();
         loads = components.loads();
         nanoClock = components.nanoClock();
@@ -100,11 +106,13 @@ public final class ReadThrough<K, V> {
         invalidator = components.invalidator();
     }
 
-    private ReadThrough(ReadThrough<K, V> root, Keyspace keyspace) {
+    private ReadThrough(ReadThrough<K, V> root, Keyspace keyspace, @Nullable KeyOrigin<K> keyOrigin) {
         this.root = root;
+        this.keyOrigin = keyOrigin;
+        followed = root.followed;
         this.keyspace = keyspace;
         changeCount = root.changeCount;
-        namespacePolicies = root.namespacePolicies;
+        namespacePolicy = root.namespacePolicy;
         loads = root.loads;
         nanoClock = root.nanoClock;
         warnings = root.warnings;
@@ -119,25 +127,50 @@ public final class ReadThrough<K, V> {
      * Returns a view of this cache that reads, changes and clears only one namespace. Views share the cache's near cache and counters, and
      * hold no other state, so create one for each call.
      *
-     * <p>If the cache {@linkplain CacheSpec#follow follows} the database's change log, the log invalidates only the default namespace.
-     * Values of other namespaces therefore expire within the staleness bound. Children of the default namespace are exempt if all rules are
-     * {@code table(*)}, since every change then clears them too.
-     *
      * @throws IllegalStateException if the cache has a loader
      */
     public ReadThrough<K, V> in(Namespace namespace) {
-        if (namespacePolicies == null) {
+        if (namespacePolicy == null) {
             throw new IllegalStateException(
                     "The cache " + keyspace + " has a loader, which cannot tell namespaces apart."
                             + " Create it without one, and use lookUp(key)");
         }
-        Keyspace other = root.keyspace.forNamespace(namespace, namespacePolicies.apply(namespace));
-        return other == root.keyspace ? root : new ReadThrough<>(root, other);
+        Keyspace other = root.keyspace.forNamespace(namespace, namespacePolicy);
+        return other == root.keyspace && keyOrigin == null ? root : new ReadThrough<>(root, other, keyOrigin);
     }
 
     /** As {@link #in(Namespace)}, for a namespace whose values have another format than the cache's {@link CacheSpec} says. */
     public ReadThrough<K, V> in(Namespace namespace, ValueCodec<V> codec) {
-        return new ReadThrough<>(root, in(namespace).keyspace.withCodec(codec));
+        return new ReadThrough<>(root, in(namespace).keyspace.withCodec(codec), keyOrigin);
+    }
+
+    /**
+     * Returns a view of a {@linkplain CacheSpec#follow followed} cache, for keys to which only some of its rules apply. If none of these names
+     * a table's rows, any change of that table evicts the value. So pass no rule for a search, whose key may look like a column's value.
+     */
+    public ReadThrough<K, V> followedBy(List<FollowRule> rules) {
+        return followedBy(rules, keyspace.namespace(), key -> key);
+    }
+
+    /**
+     * As {@link #followedBy(List)}, for integrations that convert keys and prefixes.
+     *
+     * @param prefix what the prefix of a rule is compared with, in place of the namespace's name
+     * @param columnValues restores a key as the application has built it: a value, a text, or a list of values
+     */
+    public ReadThrough<K, V> followedBy(List<FollowRule> rules, String prefix, Function<? super K, ?> columnValues) {
+        return new ReadThrough<>(root, keyspace, new KeyOrigin<>(List.copyOf(rules), prefix, columnValues));
+    }
+
+    private Keyspace keyspaceOf(K key) {
+        if (followed == null) {
+            return keyspace;
+        }
+        return keyOrigin == null
+                ? followed.tokens().keyspaceFor(keyspace, key, keyspace.namespace(), key, null)
+                : followed.tokens()
+                        .keyspaceFor(
+                                keyspace, key, keyOrigin.prefix, keyOrigin.columnValues.apply(key), keyOrigin.rules);
     }
 
     /**
@@ -148,8 +181,9 @@ public final class ReadThrough<K, V> {
      * @throws LoadException if it has to be loaded, and the database or the loader fails, or a never-older cache cannot reach the primary
      */
     public @Nullable V get(K key) {
-        LookupResult<V> nearHit = near == null ? null : near.find(keyspace, key);
-        return nearHit == null ? reads.get(keyspace, key) : nearHit.value();
+        Keyspace entryKeyspace = keyspaceOf(key);
+        LookupResult<V> nearHit = near == null ? null : near.find(entryKeyspace, key);
+        return nearHit == null ? reads.get(entryKeyspace, key) : nearHit.value();
     }
 
     /**
@@ -179,21 +213,23 @@ public final class ReadThrough<K, V> {
     }
 
     private Lookup<V> lookUp(K key, ReadExecutor.WaitMode wait) {
-        LookupResult<V> nearHit = near == null ? null : near.find(keyspace, key);
-        return new Lookup<>(nearHit == null ? reads.lookUp(keyspace, key, wait) : nearHit);
+        Keyspace entryKeyspace = keyspaceOf(key);
+        LookupResult<V> nearHit = near == null ? null : near.find(entryKeyspace, key);
+        return new Lookup<>(nearHit == null ? reads.lookUp(entryKeyspace, key, wait) : nearHit);
     }
 
     /** As {@link #lookUp}, for a caller that will not fill a missing value. Does not wait for other loads. */
     public Lookup<V> peek(K key) {
-        LookupResult<V> nearHit = near == null ? null : near.find(keyspace, key);
-        return new Lookup<>(nearHit == null ? reads.peek(keyspace, key) : nearHit);
+        Keyspace entryKeyspace = keyspaceOf(key);
+        LookupResult<V> nearHit = near == null ? null : near.find(entryKeyspace, key);
+        return new Lookup<>(nearHit == null ? reads.peek(entryKeyspace, key) : nearHit);
     }
 
     /** Returns the values in the order of the keys, omitting keys that have no value. Cache misses are loaded together. */
     public Map<K, V> getAll(Collection<? extends K> keys) {
         return near == null
-                ? reads.getAll(keyspace, keys)
-                : near.getAll(keyspace, keys, missing -> reads.getAll(keyspace, missing));
+                ? reads.getAll(this::keyspaceOf, keys)
+                : near.getAll(this::keyspaceOf, keys, missing -> reads.getAll(this::keyspaceOf, missing));
     }
 
     /**
@@ -321,7 +357,7 @@ public final class ReadThrough<K, V> {
 
     /** Empty unless the cache {@linkplain CacheSpec#follow follows} the database's log. It asks no server. */
     public Optional<FollowStatus> followStatus() {
-        return Optional.ofNullable(reads.followedCache()).map(FollowedCache::status);
+        return Optional.ofNullable(followed).map(FollowedCache::status);
     }
 
     /** How many loads a replica or a former primary has answered. Their callers may have got old values. */

@@ -80,6 +80,10 @@ class AwkwardChangesIT {
             return new Change(what, setUp, others, query, key, sql, emptiedBy);
         }
 
+        Change reading(String otherQuery) {
+            return new Change(what, setUp, rules, otherQuery, key, sql, emptiedBy);
+        }
+
         Change list() {
             return new Change(what, setUp, "t(p)", "select count(*) from t where p = %s", key, sql, emptiedBy);
         }
@@ -121,6 +125,12 @@ class AwkwardChangesIT {
                                 TABLE,
                                 "create table tt (id int); drop table tt; " + UPDATE,
                                 null),
+                        new Change(
+                                        "a view over a view",
+                                        TABLE + "; create view a as select * from t; create view b as select * from a",
+                                        "create or replace view b as select * from a where id > 1",
+                                        "ddl")
+                                .reading("select v from b where id = %s"),
                         new Change("a whole table", TABLE, UPDATE, "table").following("t(*)"),
                         new Change("a rule in capitals", TABLE, UPDATE, null).following(" T ( ID ) ")),
                 SERVER.isMysql() ? ofMysql() : ofPostgresql());
@@ -152,6 +162,31 @@ class AwkwardChangesIT {
                         parts + "; alter table t add g int generated always as (v * 2) stored",
                         UPDATE,
                         null),
+                new Change(
+                                "a renamed enum value in an array",
+                                "create type e as enum ('old'); " + TABLE + "; alter table t add x e[] default '{old}'",
+                                "alter type e rename value 'old' to 'new'",
+                                "ddl")
+                        .reading("select x from t where id = %s"),
+                new Change(
+                        "an unrelated enum and view",
+                        TABLE,
+                        "create type e as enum ('old'); create view a as select 1; select pg_sleep(2); " + UPDATE,
+                        null),
+                new Change(
+                                "a row policy",
+                                TABLE
+                                        + "; create role clerk; grant select on t to clerk; alter table t enable row level security; create policy p on t using (true);"
+                                        + " create view a as select * from t; alter view a owner to clerk",
+                                "alter policy p on t using (id > 1)",
+                                "ddl")
+                        .reading("select v from a where id = %s"),
+                new Change(
+                        "a replaced primary key",
+                        TABLE,
+                        "alter table t replica identity full, drop constraint t_pkey; " + UPDATE
+                                + "; alter table t add primary key (id, v), replica identity default",
+                        "ddl"),
                 new Change("an update in a partition", parts, UPDATE, null),
                 new Change("a truncated partition", parts, "truncate t1", "truncate|ddl"),
                 new Change("a detached partition", parts, "alter table t detach partition t1", "ddl"),
@@ -215,6 +250,17 @@ class AwkwardChangesIT {
                         TABLE,
                         "create table u like t; insert into u values (1, 9), (2, 2); rename table t to w, u to t",
                         "ddl"),
+                new Change(
+                                "a column moved without the log",
+                                TABLE,
+                                "set sql_log_bin = 0; alter table t modify v int first; set sql_log_bin = 1; insert into t (id, v) values (7, 9)",
+                                "ddl")
+                        .of("7"),
+                new Change(
+                        "a row of several packets",
+                        TABLE + "; create table u (x longblob, y longblob)",
+                        "insert into u values (repeat('x', 12000000), repeat('y', 12000000)); " + UPDATE,
+                        null),
                 new Change("a minimal row image", TABLE, "set binlog_row_image = minimal; " + UPDATE, null),
                 new Change(
                                 "a minimal row image of a list",
@@ -249,6 +295,12 @@ class AwkwardChangesIT {
                                         "a compressed transaction",
                                         wide,
                                         "set binlog_transaction_compression = 1; " + UPDATE,
+                                        null),
+                                new Change(
+                                        "a compressed transaction of several packets",
+                                        TABLE + "; create table u (x blob)",
+                                        "set binlog_transaction_compression = 1; begin; insert into u select random_bytes(1000) from lockstep_lock a, lockstep_lock b limit 40000; "
+                                                + UPDATE + "; commit",
                                         null),
                                 new Change(
                                         "a partial update of JSON",

@@ -20,6 +20,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -197,19 +198,24 @@ class FollowIT {
 
     @Test
     @Tag("full")
-    void aKeyThatNoChangeWouldNameIsNeverCached() throws SQLException {
+    void anotherSpellingGoesWithItsRowAndAnUnnamedKeyWithAnyRow() throws SQLException {
         try (FollowingPod pod = pod()) {
             ReadThrough<Object, String> prices = pod.cache("prices", PRICE, TEXT.follow("product(id)"));
             awaitStatus(prices, FollowStatus::isProven);
             fill(prices, 1L);
-            long hits = prices.stats().hits();
-            for (int i = 0; i < 20; i++) {
-                assertThat(prices.get("01")).isEqualTo("10");
-            }
-            assertThat(prices.stats().hits()).isEqualTo(hits);
-            assertThatThrownBy(() -> prices.get(List.of(1)))
-                    .isInstanceOf(IllegalArgumentException.class)
-                    .hasMessageContainingAll("product(id)", "table(*)");
+            fill(prices, "01");
+            fill(prices, "3 - 2");
+            ReadThrough<Object, String> searches = prices.followedBy(List.of());
+            fill(searches, "3");
+
+            database.run("update product set price = 21 where id = 2");
+            FollowingPod.awaitNewProof(prices);
+            assertThat(List.of(1L, "01", "3 - 2", "3"))
+                    .filteredOn(key -> prices.peek(key).isFound())
+                    .containsExactly(1L, "01");
+            assertThat(searches.peek("3").isFound()).isFalse();
+            database.run("update product set price = 11 where id = 1");
+            awaitValue(prices, "01", "11");
             assertThatThrownBy(() -> pod.cache("prices", PRICE, TEXT.follow("currency(id)")))
                     .hasMessageContaining("follows [product(id)] already");
         }
@@ -234,6 +240,116 @@ class FollowIT {
             fill(rates, "1");
             database.run("update currency set rate = 5");
             awaitValue(rates, "1", "5");
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void aRefreshedValueStillGoesWithItsRow() throws SQLException {
+        try (FollowingPod pod = pod()) {
+            ReadThrough<String, String> prices = pod.cache(
+                    "prices",
+                    PRICE,
+                    TEXT.expiry(Duration.ofSeconds(8))
+                            .refreshAhead(Duration.ofSeconds(4))
+                            .follow("product(id)", FollowingPod.LONG_BOUND));
+            awaitStatus(prices, FollowStatus::isProven);
+            await().atMost(FollowingPod.PATIENCE)
+                    .until(() -> prices.get("01").equals("10") && prices.stats().refreshes() > 0);
+            assertThat(prices.peek("01").isFound()).isTrue();
+
+            database.run("update product set price = 11 where id = 1");
+            awaitStatus(prices, now -> now.deletedKeys() > 0);
+            assertThat(prices.get("01")).isEqualTo("11");
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void aPodThatDoesNotFollowLearnsOfAnotherKeyType() throws SQLException {
+        String alter = SERVER.isMysql() ? "alter table product modify id " : "alter table product alter id type ";
+        database.run(
+                alter + (SERVER.isMysql() ? "varchar(9) collate utf8mb4_bin" : "text"),
+                "insert into product values ('Ann', 30)");
+        String key = SERVER.isMysql() ? "Ann" : "Ann ";
+        try (FollowingPod first = pod();
+                FollowingPod reader = pod()) {
+            String query = "select price from product where id = '%s'";
+            ReadThrough<String, String> followed = first.following("prices", "product(id)", query);
+            ReadThrough<String, String> prices = reader.following("prices", "product(id)", query);
+            awaitStatus(prices, FollowStatus::isFollower);
+            reader.caches.followAs(null, "nobody", "wrong");
+            database.run(alter + "char(9)");
+            FollowingPod.awaitNewProof(prices);
+            assertThat(fill(prices, key)).isEqualTo("30");
+
+            database.run("update product set price = 31 where id = 'Ann'");
+            FollowingPod.awaitNewProof(followed);
+            assertThat(prices.get(key)).isEqualTo("31");
+            assertThat(status(prices).isFollower()).isFalse();
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void aSchemaPerTenantIsFollowedAlsoIfItIsCreatedLater() throws SQLException {
+        String schema = "tenant" + NUMBER.get() + "_";
+        Consumer<String> addTenant = tenant -> database.run(
+                "create schema " + schema + tenant,
+                "create table " + schema + tenant + ".product (id int primary key, price int)",
+                "insert into " + schema + tenant + ".product values (1, 10)");
+        if (!SERVER.isMysql()) {
+            database.run("drop publication lockstep", "create publication lockstep for all tables");
+        }
+        try (FollowingPod pod = pod()) {
+            ReadThrough<List<String>, String> prices = pod.caches.cache(
+                    "prices",
+                    (connection, key) -> Sql.queryString(
+                            connection,
+                            "select price from " + schema + key.get(0).replace("alias", "globex")
+                                    + ".product where id = " + key.get(1)),
+                    TEXT.follow(schema + "*.product(*, id)", FollowingPod.LONG_BOUND));
+            assertThat(status(prices).trouble()).contains("names no table");
+            for (String tenant : List.of("acme", "globex")) {
+                addTenant.accept(tenant);
+                FollowingPod.awaitNewProof(prices);
+            }
+            fill(prices, List.of("acme", "1"));
+            fill(prices, List.of("globex", "1"));
+            fill(prices, List.of("alias", "1"));
+
+            database.run("update " + schema + "globex.product set price = 11");
+            awaitValue(prices, List.of("globex", "1"), "11");
+            awaitValue(prices, List.of("alias", "1"), "11");
+            assertThat(prices.peek(List.of("acme", "1")).isFound()).isTrue();
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void aTenantsValueOutlivesTheBoundOnlyIfTheRuleNamesItsSchema() throws SQLException {
+        String schema = SERVER.isMysql() ? "shop" + NUMBER.get() : "public";
+        try (FollowingPod pod = pod()) {
+            ReadThrough<Integer, String> named = pod.caches
+                    .<Integer, String>cache("named", TEXT.follow(schema + ".product(id)", Duration.ofSeconds(5)))
+                    .in(Namespace.of("acme:named"));
+            ReadThrough<Integer, String> unnamed = pod.caches
+                    .<Integer, String>cache("unnamed", TEXT.follow("product(id)", Duration.ofSeconds(5)))
+                    .in(Namespace.of("acme:unnamed"));
+            FollowingPod.awaitNewProof(unnamed);
+            FollowingPod.awaitNewProof(named);
+            for (ReadThrough<Integer, String> cache : List.of(named, unnamed)) {
+                await().until(() -> {
+                    try (Lookup<String> lookup = cache.lookUp(1)) {
+                        if (lookup.mayFill()) {
+                            lookup.fill("10");
+                        }
+                        return lookup.isFound();
+                    }
+                });
+            }
+            await().atMost(FollowingPod.PATIENCE).until(() -> !unnamed.peek(1).isFound());
+            assertThat(named.peek(1).isFound()).isTrue();
         }
     }
 }

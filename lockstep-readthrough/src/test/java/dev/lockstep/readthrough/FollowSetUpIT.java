@@ -132,13 +132,12 @@ class FollowSetUpIT {
     @Test
     void aRuleThatCannotWorkIsRefusedByName() {
         TestDatabase database = database("""
-                create table t (id int primary key, amount decimal(9, 2), code %s); create view seen as select * from t""".formatted(IS_MYSQL ? "varchar(9) collate utf8mb4_general_ci" : "char(9)"));
+                create table t (id int primary key, amount int generated always as (id * 2) %s); create view seen as select * from t""".formatted(IS_MYSQL ? "virtual" : "stored"));
         FollowingPod.publish(database, "t");
         try (FollowingPod pod = new FollowingPod(redis.uri(), database.url)) {
             assertThat(refusal(pod, "typo(id)")).contains("The rule typo(id)", "table");
             assertThat(refusal(pod, "t(typo)")).contains("The rule t(typo) names no column", "amount");
-            assertThat(refusal(pod, "t(amount), t(code)"))
-                    .contains("t(amount) names a column that cannot", "t(code) names", "t(*)");
+            assertThat(refusal(pod, "t(amount)")).contains("t(amount) names a column that cannot", "t(*)");
             assertThat(refusal(pod, "seen(id)")).contains("The rule seen(id)", "view");
             assertThat(refusal(pod, "\"t'; drop table t; --\"(id)")).contains("drop table t");
             database.run("select * from t");
@@ -216,7 +215,7 @@ class FollowSetUpIT {
     }
 
     @Test
-    void aNumberBypassesTheCacheOfATextColumn() throws SQLException {
+    void aNumberForATextColumnGoesWithAnyChange() throws SQLException {
         assumeTrue(IS_MYSQL, "PostgreSQL compares no text with a number");
         TestDatabase database = database(
                 "create table t (id varchar(9) collate utf8mb4_bin primary key, v int); insert into t values ('017', 1)");
@@ -225,9 +224,9 @@ class FollowSetUpIT {
                     pod.cache("numbers", ROW, TEXT.follow("t(id)", FollowingPod.LONG_BOUND));
             awaitStatus(cache, FollowStatus::isProven);
             fill(cache, "017");
-            assertThat(cache.get(17)).isEqualTo("1");
+            assertThat(fill(cache, 17)).isEqualTo("1");
             database.run("update t set v = 2");
-            assertThat(cache.get(17)).isEqualTo("2");
+            awaitValue(cache, 17, "2");
         }
     }
 
@@ -246,6 +245,14 @@ class FollowSetUpIT {
             awaitStatus(
                     cache,
                     now -> String.valueOf(now.trouble()).contains("alter table public.t2 replica identity full"));
+
+            ReadThrough<String, String> later = pod.cache("later", ROW, TEXT.follow("t(id)", Duration.ofSeconds(1)));
+            fill(later, "2");
+            database.run("update t set v = 3");
+            awaitValue(later, "2", "3");
+            assertThat(FollowingPod.status(later).isProven()).isFalse();
+            mend(database, FollowingPod.status(later).trouble(), () -> {});
+            awaitStatus(later, FollowStatus::isProven);
         }
     }
 
@@ -356,7 +363,9 @@ class FollowSetUpIT {
                 open.setAutoCommit(false);
                 open.createStatement().execute("update t set v = 2");
                 try (FollowingPod pod = new FollowingPod(redis.uri(), database.url)) {
-                    pod.cache("waits", ROW, TEXT.follow("t(id)"));
+                    awaitStatus(
+                            pod.cache("waits", ROW, TEXT.follow("t(id)")),
+                            now -> String.valueOf(now.trouble()).contains("waits for open transactions"));
                     await().atMost(FollowingPod.PATIENCE).until(slots, "1"::equals);
                 }
                 await().atMost(Duration.ofSeconds(20)).until(slots, "0"::equals); // its lock_timeout is longer

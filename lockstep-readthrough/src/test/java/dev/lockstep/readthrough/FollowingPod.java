@@ -1,5 +1,6 @@
 package dev.lockstep.readthrough;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.zaxxer.hikari.HikariDataSource;
@@ -50,6 +51,19 @@ final class FollowingPod implements AutoCloseable {
 
     static void awaitStatus(ReadThrough<?, ?> cache, Predicate<FollowStatus> wanted) {
         await().atMost(PATIENCE).pollInterval(Duration.ofMillis(20)).until(() -> status(cache), wanted);
+    }
+
+    /** Returns when a follower has proven that it has processed everything that was committed before this call. */
+    static void awaitNewProof(ReadThrough<?, ?> cache) {
+        // Twice, since the status dates a proof too late by the delay of one Redis command.
+        for (int i = 0; i < 2; i++) {
+            long startNanos = System.nanoTime();
+            await().atMost(PATIENCE).pollInterval(Duration.ofMillis(10)).untilAsserted(() -> {
+                Duration elapsed = Duration.ofNanos(System.nanoTime() - startNanos);
+                assertThat(status(cache))
+                        .matches(now -> now.isProven() && now.proofAge().compareTo(elapsed) < 0);
+            });
+        }
     }
 
     static <K> void awaitValue(ReadThrough<K, String> cache, K key, String value) {

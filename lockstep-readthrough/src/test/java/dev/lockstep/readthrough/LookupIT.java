@@ -213,7 +213,7 @@ class LookupIT {
     void aTransactionThatClearsANamespaceKeepsOldValuesOutOfItsChildren() throws Exception {
         with(TestDatabase.h2(), (database, shop) -> {
             ReadThrough<Integer, Integer> all = shop.cache("tenants", CacheSpec.json(Integer.class));
-            ReadThrough<Integer, Integer> child = all.in(new Namespace("tenants:a", "", List.of("tenants"), true));
+            ReadThrough<Integer, Integer> child = all.in(new Namespace("tenants:a", "", List.of("tenants")));
             ReadThrough<Integer, Integer> unrelated = all.in(Namespace.of("b:tenants"));
             child.lookUp(1).fill(10);
             unrelated.lookUp(1).fill(10);

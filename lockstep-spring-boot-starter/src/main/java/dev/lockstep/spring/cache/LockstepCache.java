@@ -8,6 +8,7 @@ import dev.lockstep.spring.cache.WriterParts.ClearStrategy;
 import dev.lockstep.spring.internal.DeferredEvictions;
 import dev.lockstep.spring.internal.Expiries;
 import dev.lockstep.spring.internal.PinnedKeyCache;
+import dev.lockstep.spring.internal.ValueLoaders;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -231,7 +232,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         }
         byte[] loaded = null;
         try {
-            T value = SharedLoads.load(key, loader);
+            T value = ValueLoaders.call(key, loader);
             byte[] bytes = encode(value);
             Duration ttl = Expiries.ofSynchronizedLoad(this, key, value);
             recentMisses.consume(redisKey, false);

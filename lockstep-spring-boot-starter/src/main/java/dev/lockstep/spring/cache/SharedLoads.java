@@ -1,14 +1,12 @@
 package dev.lockstep.spring.cache;
 
 import java.nio.ByteBuffer;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
-import org.springframework.cache.Cache.ValueRetrievalException;
 
 /**
  * Coalesces concurrent loads of a cache key, across threads and processes.
@@ -140,15 +138,6 @@ final class SharedLoads {
             ticket.claim = claim;
             return claim.existingValue() == null ? ticket : ticket.completeWithExisting(claim.existingValue());
         });
-    }
-
-    /** Calls the loader. Spring Data 3.3's {@code loadCacheValue} would also store the value, even after an eviction. */
-    static <T> @Nullable T load(Object key, Callable<T> loader) {
-        try {
-            return loader.call();
-        } catch (Exception e) {
-            throw new ValueRetrievalException(key, loader, e);
-        }
     }
 
     static LoadTicket await(CompletableFuture<LoadTicket> ticket) {

@@ -1,5 +1,6 @@
 package dev.lockstep.spring.database;
 
+import dev.lockstep.spring.internal.BeanMethod;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.ExtendedManagers;
 import java.lang.reflect.Method;
@@ -179,6 +180,7 @@ final class CacheAdvisorPostProcessor implements SmartInstantiationAwareBeanPost
         Class<?> type = typeOf(invocation);
         int propagation = effectivePropagation(invocation.getMethod(), type);
         CachedCall call = CachedCall.begin(
+                new BeanMethod(invocation.getMethod(), type),
                 !putMethods.matches(invocation.getMethod(), type),
                 propagation == TransactionDefinition.PROPAGATION_REQUIRES_NEW);
         if (propagation == TransactionDefinition.PROPAGATION_NOT_SUPPORTED) {

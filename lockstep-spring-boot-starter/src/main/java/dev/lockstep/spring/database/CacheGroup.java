@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
@@ -22,6 +23,9 @@ final class CacheGroup {
     final Named settings;
     final CacheOpener opener;
 
+    /** Null unless the caches follow the database's log by key columns. */
+    final @Nullable FollowedMethods followedMethods;
+
     private final ExtendedManagers managers;
     private final Set<String> loggedTopics = ConcurrentHashMap.newKeySet();
     private final SingletonSupplier<KeyResolver> rootResolver = SingletonSupplier.of(this::createRootResolver);
@@ -30,10 +34,12 @@ final class CacheGroup {
             String pattern,
             Named settings,
             ExtendedManagers managers,
+            @Nullable FollowedMethods followedMethods,
             Function<CacheGroup, CacheOpener.OpenCache> open) {
         this.pattern = pattern;
         this.settings = settings;
         this.managers = managers;
+        this.followedMethods = followedMethods;
         opener = new CacheOpener(Objects.requireNonNull(settings.database()), () -> open.apply(this));
     }
 

@@ -1,5 +1,6 @@
 package dev.lockstep.spring.database;
 
+import dev.lockstep.spring.internal.BeanMethod;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
@@ -25,6 +26,7 @@ final class CachedCall {
 
     private final @Nullable CachedCall outer;
     private final Thread thread = Thread.currentThread();
+    private final @Nullable BeanMethod method;
     private final boolean readOnly;
     private final boolean requiresNew;
     /** The cache misses of this call whose values have not been stored yet. */
@@ -44,7 +46,8 @@ final class CachedCall {
     /** One for the calling thread, plus one for a pending asynchronous result. */
     private int referenceCount = 1;
 
-    private CachedCall(@Nullable CachedCall outer, boolean readOnly, boolean requiresNew) {
+    private CachedCall(@Nullable CachedCall outer, @Nullable BeanMethod method, boolean readOnly, boolean requiresNew) {
+        this.method = method;
         this.outer = outer;
         this.readOnly = readOnly;
         this.requiresNew = requiresNew;
@@ -56,8 +59,8 @@ final class CachedCall {
      * @param readOnly whether a put stores a loaded value, as opposed to a {@code @CachePut}
      * @param requiresNew whether the method suspends the current transaction for one of its own
      */
-    static CachedCall begin(boolean readOnly, boolean requiresNew) {
-        CachedCall call = new CachedCall(CURRENT.get(), readOnly, requiresNew);
+    static CachedCall begin(@Nullable BeanMethod method, boolean readOnly, boolean requiresNew) {
+        CachedCall call = new CachedCall(CURRENT.get(), method, readOnly, requiresNew);
         CURRENT.set(call);
         return call;
     }
@@ -65,7 +68,7 @@ final class CachedCall {
     /** Begins a call in which the cache itself runs the loader. */
     static CachedCall beginLoading() {
         CachedCall enclosing = current();
-        return begin(true, enclosing != null && enclosing.requiresNew);
+        return begin(enclosing == null ? null : enclosing.method, true, enclosing != null && enclosing.requiresNew);
     }
 
     /** Ends the call on the calling thread. */
@@ -168,6 +171,12 @@ final class CachedCall {
 
     private synchronized List<PendingLoad> loads() {
         return List.copyOf(loads);
+    }
+
+    /** Null if the application has called the cache directly. */
+    @Nullable
+    BeanMethod method() {
+        return method;
     }
 
     boolean isReadOnly() {

@@ -5,6 +5,7 @@ import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.Lookup;
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.spring.internal.CacheDefinition;
+import dev.lockstep.spring.internal.ValueLoaders;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.concurrent.Callable;
@@ -136,7 +137,8 @@ final class DatabaseCache implements Cache {
             }
             return null;
         }
-        ReadThrough<Object, Object> readThrough = keyResolver.get().view(opened.readThrough(), key.namespace());
+        ReadThrough<Object, Object> readThrough =
+                keyResolver.get().view(opened.readThrough(), key, call == null ? null : call.method());
         Object structuredKey = key.structured();
 
         // peek() reads without claiming the key (reserving the right to fill it). Use it if no cacheable put can
@@ -237,12 +239,7 @@ final class DatabaseCache implements Cache {
             if (found != null) {
                 return unwrapped(found);
             }
-            T value;
-            try {
-                value = CachedCall.runWithRetries(loader::call);
-            } catch (Exception e) {
-                throw new ValueRetrievalException(key, loader, e);
-            }
+            T value = ValueLoaders.call(key, () -> CachedCall.runWithRetries(loader::call));
             completeLoad(call, resolved, value, true);
             return value;
         } finally {
@@ -311,7 +308,7 @@ final class DatabaseCache implements Cache {
     @Override
     public @Nullable ValueWrapper putIfAbsent(Object key, @Nullable Object value) {
         // A call that is not read-only keeps get() from starting a load.
-        CachedCall withoutLoad = CachedCall.begin(false, false);
+        CachedCall withoutLoad = CachedCall.begin(null, false, false);
         ValueWrapper found;
         try {
             found = get(key);

@@ -3,10 +3,12 @@ package dev.lockstep.spring.database;
 import dev.lockstep.readthrough.CacheSpec;
 import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.DatabaseException;
+import dev.lockstep.readthrough.FollowRule;
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
 import dev.lockstep.spring.internal.AnnotatedNames;
+import dev.lockstep.spring.internal.BeanMethod;
 import dev.lockstep.spring.internal.CacheDefinition;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.DatabaseCacheFactory;
@@ -24,16 +26,19 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.cache.Cache;
+import org.springframework.cache.interceptor.CacheInterceptor;
 import org.springframework.cache.interceptor.CacheOperation;
 import org.springframework.core.annotation.Order;
 import org.springframework.core.env.Environment;
 import org.springframework.dao.DataAccessException;
 import org.springframework.dao.DataAccessResourceFailureException;
+import org.springframework.util.function.SingletonSupplier;
 
 /**
  * Creates, opens and describes an application's database caches: the Spring caches that {@code lockstep.cache.NAME.database} keeps
@@ -77,9 +82,29 @@ final class DatabaseCaches
         sources = new ValueSources(beans, properties.follow(), managers);
         properties.cache().forEach((pattern, settings) -> {
             if (settings.database() != null) {
-                groups.put(pattern, new CacheGroup(pattern, settings, managers, this::open));
+                groups.put(
+                        pattern,
+                        new CacheGroup(pattern, settings, managers, followedMethods(pattern, settings), this::open));
             }
         });
+    }
+
+    private @Nullable FollowedMethods followedMethods(String pattern, Named settings) {
+        List<FollowRule> rules;
+        try {
+            rules = settings.follow().isEmpty() || settings.database() == Level.PREPARE
+                    ? List.of()
+                    : FollowRule.parse(String.join(",", settings.follow()));
+        } catch (IllegalArgumentException e) {
+            return null; // reported when the cache opens, together with the errors of other caches
+        }
+        return rules.isEmpty()
+                ? null
+                : new FollowedMethods(
+                        rules,
+                        name -> pattern.equals(names().match(name, true)),
+                        SingletonSupplier.of(() ->
+                                beans.getBeanProvider(CacheInterceptor.class).getIfUnique()));
     }
 
     @Override
@@ -109,11 +134,14 @@ final class DatabaseCaches
                             + (source == null ? "" : " on " + source)
                             + (settings.follow().isEmpty() || settings.database() == Level.PREPARE
                                     ? ""
-                                    : ", follows " + String.join(" ", settings.follow()))
+                                    : ", follows " + String.join(", ", settings.follow()))
                             + (settings.rollout() ? ", rollout" : "")
                             + (group.fillsOnPut() ? ", fill-on-put" : "")
                             + (settings.strict() ? ", strict" : "")
                             + (patternsWithoutCacheable.contains(pattern) ? " (no @Cacheable names it)" : ""));
+            if (group.followedMethods != null) {
+                group.followedMethods.describe().forEach((method, text) -> caches.put(pattern + " in " + method, text));
+            }
         });
         return caches;
     }
@@ -253,6 +281,9 @@ final class DatabaseCaches
         patternsWithoutAnnotation = patternsWithout(annotated);
         patternsWithoutCacheable = patternsWithout(AnnotatedNames.cacheableNames(operations));
         for (CacheGroup group : groups.values()) {
+            if (group.followedMethods != null) {
+                group.followedMethods.register(BeanMethod.allOf(beans));
+            }
             if (patternsWithoutAnnotation.contains(group.pattern) && !group.fillsOnPut()) {
                 log.warn(
                         "{} is set, but no annotation names that cache. The annotations have {}. Check its spelling,"

@@ -6,6 +6,7 @@ import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.KeyLayout;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
+import dev.lockstep.spring.internal.BeanMethod;
 import dev.lockstep.spring.internal.CacheDefinition;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.DeferredEvictions;
@@ -75,11 +76,6 @@ final class KeyResolver {
     private final boolean isMigrating;
     private final boolean evictsPlain;
     private final boolean hasStartupFormat;
-    /** Whether the cache is invalidated from the database's change log. */
-    private final boolean followsLog;
-    /** Whether a change log rule names a key column, as in {@code product(id)}, rather than {@code product(*)}. */
-    private final boolean followsColumn;
-
     private final StartupState startup;
     private final String defaultNamespace;
 
@@ -104,8 +100,6 @@ final class KeyResolver {
         // Applications also read Spring's keys by template, and rely on evictions to remove them.
         evictsPlain = isMigrating || !definition.isAutoConfigured();
         evictedLayouts = isMigrating || settings.layoutRollout() ? List.of(KeyLayout.values()) : List.of(layout);
-        followsLog = ordinaryCache == null && !settings.follow().isEmpty();
-        followsColumn = followsLog && String.join(",", settings.follow()).matches("(?s).*\\(\\s*[^*\\s].*");
         startup = rootResolver == null ? createStartupState() : rootResolver.startup;
         hasStartupFormat = startup.format() == definition.configuration().getValueSerializationPair();
         defaultNamespace = startupNamespace(layout);
@@ -160,7 +154,17 @@ final class KeyResolver {
         return hasStartupFormat ? readThrough.in(namespace) : readThrough.in(namespace, springFormat);
     }
 
-    /** The namespace of the startup prefix, and the only one whose keys are invalidated from the database's change log. */
+    /** The view in which to read a key. The caller is null if the application uses the cache directly. */
+    ReadThrough<Object, Object> view(
+            ReadThrough<Object, Object> readThrough, ResolvedKey key, @Nullable BeanMethod caller) {
+        ReadThrough<Object, Object> view = view(readThrough, key.namespace());
+        FollowedMethods methods = group.followedMethods;
+        return methods == null
+                ? view
+                : view.followedBy(methods.rulesFor(caller, key.text()), key.prefix(), any -> key.columnValues());
+    }
+
+    /** The namespace of the startup prefix. */
     String defaultNamespace() {
         return defaultNamespace;
     }
@@ -199,20 +203,10 @@ final class KeyResolver {
         String name = namespaceNameOf(prefix, layout);
         List<String> parents = parentsOf(prefix);
         if (!name.equals(defaultNamespace)) {
-            // With the default namespace as parent, a clear from the change log invalidates this value too.
-            parents.add(followsLog ? defaultNamespace : allPrefixesNamespace);
-        }
-        // The change log has only raw column values, so it cannot invalidate a key whose text a converter has changed.
-        boolean converted =
-                followsColumn && !text.equals(key instanceof Enum<?> constant ? constant.name() : key.toString());
-        if (followsColumn && (converted || !name.equals(defaultNamespace)) && group.shouldLog("unfollowed keys")) {
-            log.info(
-                    "The cache {} has keys with a computed prefix or a converter, which the database's log does not name. Their values"
-                            + " live at most lockstep.follow.bound",
-                    springFormat.getName());
+            parents.add(allPrefixesNamespace);
         }
         return new ResolvedKey(
-                new Namespace(name, serverVariant + variantOf(prefix, key, text), parents, !converted), key, text);
+                new Namespace(name, serverVariant + variantOf(prefix, key, text), parents), prefix, key, text);
     }
 
     /** Whether the key resolves to the same entry on this thread; false if it cannot be resolved here. */

@@ -206,7 +206,7 @@ final class ManualLoad {
          */
         private boolean isAbsentOrEqual(ResolvedKey key, @Nullable Object value) {
             try (Lookup<Object> lookup =
-                    resolver.view(cache.readThrough(), key.namespace()).lookUp(key.structured())) {
+                    resolver.view(cache.readThrough(), key, null).lookUp(key.structured())) {
                 // On a miss, mayFill() means that this lookup got the claim, so no other load is running.
                 return lookup.isFound()
                         ? resolver.springFormat().hasSameEncoding(lookup.value(), value)

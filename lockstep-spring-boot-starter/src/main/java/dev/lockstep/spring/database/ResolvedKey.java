@@ -1,6 +1,8 @@
 package dev.lockstep.spring.database;
 
 import dev.lockstep.readthrough.Namespace;
+import java.util.List;
+import java.util.Objects;
 
 /**
  * A cache key as Spring's configuration converts it on the calling thread.
@@ -9,11 +11,20 @@ import dev.lockstep.readthrough.Namespace;
  * @param original the application's key
  * @param text the key converted to a string
  */
-record ResolvedKey(Namespace namespace, Object original, String text) {
+record ResolvedKey(Namespace namespace, String prefix, Object original, String text) {
 
     /** The key to pass to the underlying cache: the text, plus the original's structure if different keys could have the same text. */
     Object structured() {
         return StructuredKey.of(original, text);
+    }
+
+    /** The key as follow rules see it: a value, a text, or the list of several arguments. */
+    Object columnValues() {
+        if (original instanceof Enum<?> constant) {
+            // After a conversion the column may hold either text, so return something that fits no rule.
+            return text.equals(constant.name()) ? text : List.of();
+        }
+        return Objects.requireNonNull(StructuredKey.unwrapSimpleKey(original));
     }
 
     boolean isSameEntry(ResolvedKey other) {

@@ -47,7 +47,7 @@ record StructuredKey(Supplier<String> text, @Nullable Object original) {
         return (key instanceof Set<?> set && set.size() > 1) || (key instanceof Map<?, ?> map && map.size() > 1);
     }
 
-    private static @Nullable Object unwrapSimpleKey(@Nullable Object key) {
+    static @Nullable Object unwrapSimpleKey(@Nullable Object key) {
         return key instanceof SimpleKey && ReflectionUtils.getField(PARAMS_FIELD, key) instanceof Object[] params
                 ? Arrays.stream(params).map(StructuredKey::unwrapSimpleKey).toList()
                 : key;

@@ -25,7 +25,7 @@ final class TemplateDeletions implements KeyCommandListener {
 
     private static final Logger log = LoggerFactory.getLogger(TemplateDeletions.class);
 
-    private static final Set<String> LOADING_METHODS = Set.of("get", "retrieve", "load", "loadCacheValue");
+    private static final Set<String> LOADING_METHODS = Set.of("get", "retrieve", "loadCacheValue");
     private static final List<String> CACHE_PACKAGES =
             List.of("dev.lockstep.spring.cache.", "org.springframework.data.redis.cache.");
 

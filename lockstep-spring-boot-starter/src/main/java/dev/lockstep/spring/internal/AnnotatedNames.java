@@ -1,18 +1,13 @@
 package dev.lockstep.spring.internal;
 
-import java.lang.reflect.Method;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import org.springframework.aop.framework.Advised;
-import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.cache.interceptor.CacheOperation;
 import org.springframework.cache.interceptor.CacheOperationSource;
 import org.springframework.cache.interceptor.CacheableOperation;
-import org.springframework.util.ReflectionUtils;
 
 /** Finds the caches that annotations name, so that a misspelt name in a property does not pass for a cache that works. */
 public final class AnnotatedNames {
@@ -24,24 +19,13 @@ public final class AnnotatedNames {
         Map<String, List<CacheOperation>> operationsByCache = new TreeMap<>();
         CacheOperationSource annotations =
                 beans.getBeanProvider(CacheOperationSource.class).getIfUnique();
-        for (String bean : beans.getSingletonNames()) {
-            if (annotations != null && beans.getSingleton(bean) instanceof Advised proxy) {
-                List<Class<?>> types = new ArrayList<>(List.of(proxy.getProxiedInterfaces()));
-                types.add(AopUtils.getTargetClass(proxy));
-                for (Class<?> type : types) {
-                    for (Method method : ReflectionUtils.getAllDeclaredMethods(type)) {
-                        Collection<CacheOperation> operations = annotations.getCacheOperations(method, type);
-                        if (operations != null) {
-                            operations.forEach(operation -> operation
-                                    .getCacheNames()
-                                    .forEach(name -> operationsByCache
-                                            .computeIfAbsent(name, any -> new ArrayList<>())
-                                            .add(operation)));
-                        }
-                    }
-                }
-            }
-        }
+        BeanMethod.allOf(beans)
+                .flatMap(method -> method.operations(annotations))
+                .forEach(operation -> operation
+                        .getCacheNames()
+                        .forEach(name -> operationsByCache
+                                .computeIfAbsent(name, any -> new ArrayList<>())
+                                .add(operation)));
         return operationsByCache;
     }
 

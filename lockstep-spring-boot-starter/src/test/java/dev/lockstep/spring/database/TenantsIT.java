@@ -154,7 +154,7 @@ class TenantsIT {
 
     @Tag("long")
     @Test
-    void inAFollowedCacheWhatTheLogCannotNameExpires() {
+    void aFollowedCacheEvictsPrefixedAndConvertedKeys() {
         try (ConfigurableApplicationContext followed =
                 pod("lockstep.cache.followed.follow=product(id)", "lockstep.follow.bound=3s")) {
             Cache cache = Shop.cache(followed, "followed");

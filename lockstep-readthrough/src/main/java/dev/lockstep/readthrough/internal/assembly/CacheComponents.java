@@ -1,7 +1,7 @@
 package dev.lockstep.readthrough.internal.assembly;
 
 import dev.lockstep.client.View;
-import dev.lockstep.readthrough.Namespace;
+import dev.lockstep.readthrough.internal.follow.FollowedCache;
 import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
 import dev.lockstep.readthrough.internal.read.LoadExecutor;
 import dev.lockstep.readthrough.internal.read.NearValues;
@@ -10,7 +10,6 @@ import dev.lockstep.readthrough.internal.read.Refreshes;
 import dev.lockstep.readthrough.internal.redis.Keyspace;
 import dev.lockstep.readthrough.internal.support.Warnings;
 import dev.lockstep.readthrough.internal.write.Invalidator;
-import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -18,14 +17,16 @@ import org.jspecify.annotations.Nullable;
  * The components to which one {@code ReadThrough} cache delegates.
  *
  * @param keyspace builds the Redis keys of the default namespace
- * @param namespacePolicies gives each namespace the lifetime of its generation tokens, the random IDs in Redis whose deletion clears it.
- *     Null if the cache has a loader, and so only one namespace
+ * @param namespacePolicy the lifetime of other namespaces' generation tokens, whose deletion clears them. Null if the cache has a loader,
+ *     and so only one namespace
+ * @param followed null unless the cache follows the database's log
  * @param near the in-process cache; null if there is none
  * @param invalidator invalidates keys before a commit; null for a soon-equal cache, whose keys are deleted after the commit
  */
 public record CacheComponents<K, V>(
         Keyspace keyspace,
-        @Nullable Function<Namespace, GenerationPolicy> namespacePolicies,
+        @Nullable GenerationPolicy namespacePolicy,
+        @Nullable FollowedCache followed,
         ReadExecutor<K, V> reads,
         LoadExecutor<K, V> loads,
         Refreshes<K, V> refreshes,

@@ -4,7 +4,6 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.RepairPolicy;
 import dev.lockstep.client.View;
 import dev.lockstep.readthrough.Loader;
-import dev.lockstep.readthrough.Namespace;
 import dev.lockstep.readthrough.internal.follow.ChangeLogSettings;
 import dev.lockstep.readthrough.internal.follow.FollowedCache;
 import dev.lockstep.readthrough.internal.follow.FollowerSupervisor;
@@ -35,7 +34,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
-import java.util.function.Function;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
@@ -112,8 +110,7 @@ public final class CacheFactory {
                         : GenerationPolicy.forStalenessBound(followSpec.bound()));
         FollowedCache followed = followSpec == null || databaseGate == null
                 ? null
-                : getOrStartSupervisor(databaseGate)
-                        .add(new FollowedCache(keyspace, followSpec, timeAndRandom.nanoClock()));
+                : getOrStartSupervisor(databaseGate).add(new FollowedCache(keyspace, spec, timeAndRandom.nanoClock()));
         ReplicaLoadHandler replicaPolicy =
                 new ReplicaLoadHandler(name, spec, () -> clear(view, keyspace), timeAndRandom.nanoClock());
         LoadExecutor<K, V> loads = new LoadExecutor<>(
@@ -130,13 +127,11 @@ public final class CacheFactory {
         }
         Gate gate = selectGate(databaseGate, keyspace, entries);
         Warnings warnings = new Warnings();
-        Refreshes<K, V> refreshes =
-                new Refreshes<>(keyspace, spec, gate, entries, loads, timeAndRandom, refreshExecutor);
+        Refreshes<K, V> refreshes = new Refreshes<>(spec, gate, entries, loads, timeAndRandom, refreshExecutor);
         NearValues<K, V> near = createNearCache(keyspace, spec, gate, refreshes, entries, databaseGate);
         ReadExecutor<K, V> reads = new ReadExecutor<>(
                 keyspace,
                 spec,
-                followed,
                 gate,
                 entries,
                 loads,
@@ -145,7 +140,7 @@ public final class CacheFactory {
                 // After each hit in Redis: reload the value if it expires soon, and fetch it into the near
                 // (in-process) cache.
                 (hitKeyspace, key, payload) -> {
-                    refreshes.onHit(key, Payload.refreshAtMillis(payload));
+                    refreshes.onHit(hitKeyspace, key, Payload.refreshAtMillis(payload));
                     if (near != null) {
                         near.prefetch(hitKeyspace, key);
                     }
@@ -162,11 +157,10 @@ public final class CacheFactory {
                     warnings,
                     WRITE_TIMEOUT.toNanos());
         }
-        Function<Namespace, GenerationPolicy> namespacePolicies =
-                loader == null ? namespacePolicies(keyspace, spec) : null;
         return new CacheComponents<>(
                 keyspace,
-                namespacePolicies,
+                loader == null ? GenerationPolicy.forExpiry(spec.expiryMillis()) : null,
+                followed,
                 reads,
                 loads,
                 refreshes,
@@ -175,22 +169,6 @@ public final class CacheFactory {
                 view,
                 timeAndRandom.nanoClock(),
                 warnings);
-    }
-
-    /**
-     * Chooses the lifetime of each namespace's generation tokens. The change log invalidates only the default namespace ({@code root}). So
-     * in a cache that follows the log, other namespaces need tokens that expire within the staleness bound. Children of the default
-     * namespace are exempt if no rule names a key column: every change then clears the default namespace, and its children with it.
-     */
-    private static Function<Namespace, GenerationPolicy> namespacePolicies(Keyspace root, CacheConfig<?> spec) {
-        GenerationPolicy longLived = GenerationPolicy.forExpiry(spec.expiryMillis());
-        CacheConfig.FollowSpec followSpec = spec.followSpec();
-        if (followSpec == null) {
-            return namespace -> longLived;
-        }
-        boolean wholeTables = followSpec.rules().stream().allMatch(rule -> rule.column() == null);
-        return namespace ->
-                wholeTables && namespace.parents().contains(root.namespace()) ? longLived : root.generationPolicy();
     }
 
     private synchronized FollowerSupervisor getOrStartSupervisor(DatabaseGate gate) throws SQLException {

@@ -2,22 +2,20 @@ package dev.lockstep.readthrough.internal.follow;
 
 import dev.lockstep.readthrough.FollowStatus;
 import dev.lockstep.readthrough.internal.format.Digest;
+import dev.lockstep.readthrough.internal.log.ChangeLog;
 import dev.lockstep.readthrough.internal.log.ClearCause;
-import dev.lockstep.readthrough.internal.log.KeyKind;
+import dev.lockstep.readthrough.internal.log.KeyCatalog;
 import dev.lockstep.readthrough.internal.log.Rule;
 import dev.lockstep.readthrough.internal.redis.Keyspace;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
 import dev.lockstep.readthrough.internal.support.CacheConfig;
-import dev.lockstep.readthrough.internal.support.Warnings;
-import java.math.BigInteger;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
-import java.util.UUID;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
@@ -38,7 +36,7 @@ public final class FollowedCache {
     private static final long REDIS_ERROR_RETENTION_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     final Keyspace keyspace;
-    /** The tables that the cache depends on, each as {@code table(keyColumn)}, or as {@code table(*)} if any change clears the cache. */
+    /** In the same order in all processes. */
     final List<Rule> rules;
     /** The same in all processes with these rules, this bound and this namespace. */
     final String configDigest;
@@ -47,13 +45,13 @@ public final class FollowedCache {
 
     private final Duration bound;
     private final LongSupplier nanoClock;
-    private final Warnings warnings = new Warnings();
+    private final CacheConfig<?> config;
     private final Map<ClearCause, Long> clearCounts = new EnumMap<>(ClearCause.class);
-    /** The types of the rules' key columns; empty if no rule names a column. */
-    private volatile KeyKind[] keyKinds = {};
+    private volatile FollowerTokens tokens;
 
     private @Nullable String lastClear;
     private @Nullable String lastFailure;
+    private @Nullable String openTransactionFailure;
     private @Nullable String redisError;
     private long redisErrorAtNanos;
     private boolean isFollower;
@@ -62,18 +60,20 @@ public final class FollowedCache {
 
     private long provenAtNanos;
 
-    public FollowedCache(Keyspace keyspace, CacheConfig.FollowSpec followSpec, LongSupplier nanoClock) {
+    public FollowedCache(Keyspace keyspace, CacheConfig<?> config, LongSupplier nanoClock) {
+        CacheConfig.FollowSpec followSpec = Objects.requireNonNull(config.followSpec());
+        this.config = config;
         this.keyspace = keyspace;
-        this.rules = followSpec.rules();
+        this.rules = followSpec.rules().stream()
+                .sorted(Comparator.comparing(Rule::normalized))
+                .toList();
         this.bound = followSpec.bound();
         this.nanoClock = nanoClock;
-        List<String> normalizedRules = rules.stream()
-                .map(rule -> rule.toString().toLowerCase(Locale.ROOT))
-                .sorted()
-                .toList();
+        List<String> normalizedRules = rules.stream().map(Rule::normalized).toList();
         String namespace = keyspace.namespace().equals(keyspace.toString()) ? "" : " " + keyspace.namespace();
         configDigest = Digest.of(normalizedRules + " " + bound + namespace).substring(0, DIGEST_LENGTH);
         provenAtNanos = nanoClock.getAsLong();
+        tokens = new FollowerTokens(keyspace, config, configDigest, rules, KeyCatalog.unknown(rules));
     }
 
     String name() {
@@ -88,45 +88,51 @@ public final class FollowedCache {
         return keyspace.generationPolicy().ttlMillis();
     }
 
-    /** The Redis key whose TTL shows the age of the latest proof. Only the status depends on it. */
-    String proofKey() {
+    /** The Redis key whose TTL shows the age of the latest proof, and whose value is the {@link KeyCatalog}. No entry depends on it. */
+    String statusKey() {
         return RedisKey.of("lockstep:cache:" + name() + ":proof:" + configDigest)
                 .key();
     }
 
-    void setKeyKinds(Set<KeyKind> columnKinds) {
-        keyKinds = columnKinds.toArray(KeyKind[]::new);
+    public FollowerTokens tokens() {
+        return tokens;
     }
 
-    /**
-     * Whether a follower would delete this key when its row changes. For example, a query for "017" finds row 17, but the log reports only
-     * "17". The key "017" would stay stale, and so must bypass the cache.
-     *
-     * @param text the key as it appears in Redis
-     * @throws IllegalArgumentException if the key's Java type cannot represent a column value
-     */
-    public boolean canInvalidate(Object key, String text) {
-        boolean isInteger = key instanceof Integer
-                || key instanceof Long
-                || key instanceof Short
-                || key instanceof Byte
-                || key instanceof BigInteger;
-        for (KeyKind kind : keyKinds) {
-            if (!(isInteger || key instanceof String || key instanceof UUID || key instanceof Enum)) {
-                throw new IllegalArgumentException(
-                        "The cache " + name() + " follows " + rules + ", and has got the key " + text
-                                + ". Expected the column's value, as an integer, a UUID or a String. For other keys, follow table(*)");
-            }
-            if (!(isInteger ? kind.acceptsIntegerKeys() : kind.isCanonical(text))) {
-                warnings.warnOnce(
-                        "Some keys of the cache {} bypass it, since no change in {} would name them. Expected the column's value: {}",
-                        name(),
-                        rules,
-                        kind.expectedFormat());
-                return false;
-            }
+    /** Takes the result of checking the rules against the catalog. Returns the tokens to maintain; null if the cache cannot be followed. */
+    @Nullable
+    FollowerTokens applyResolution(ChangeLog.ResolvedRules resolved) {
+        KeyCatalog catalog = resolved.keysByCache().get(name());
+        if (catalog == null) {
+            onFollowerStopped(resolved.errorsByCache().get(name()));
+            return null;
         }
-        return true;
+        return adopt(catalog);
+    }
+
+    private FollowerTokens adopt(KeyCatalog catalog) {
+        FollowerTokens updated = new FollowerTokens(keyspace, config, configDigest, rules, catalog);
+        tokens = updated;
+        return updated;
+    }
+
+    /** Takes the value of the {@link #statusKey}. */
+    void onPublishedCatalog(@Nullable String encoded) {
+        KeyCatalog catalog =
+                encoded == null || encoded.equals(tokens.encodedCatalog()) ? null : KeyCatalog.decode(encoded, rules);
+        if (catalog != null) {
+            adopt(catalog);
+        }
+    }
+
+    /** A new attempt has connected, so the last failure is outdated, unless it explains this wait. */
+    synchronized void onWaiting(String reason) {
+        if (lastFailure == null || !lastFailure.equals(openTransactionFailure)) {
+            lastFailure = reason;
+        }
+    }
+
+    synchronized void onOpenTransaction(@Nullable String failure) {
+        openTransactionFailure = failure;
     }
 
     synchronized void onCleared(ClearCause cause, String detail) {
@@ -174,10 +180,10 @@ public final class FollowedCache {
         lastFailure = isProven ? null : lastFailure;
     }
 
-    /** @param millisLeft the TTL of the {@link #proofKey}; negative if it is missing, or Redis did not reply */
+    /** @param millisLeft the TTL of the {@link #statusKey}; negative if it is missing, or Redis did not reply */
     synchronized void onProofTtl(long millisLeft, long queriedAtNanos) {
         if (millisLeft >= 0) {
-            // The proof key expires one generation TTL after the proof, so its remaining TTL gives the proof's time.
+            // The status key expires one generation TTL after the proof, so its remaining TTL gives the proof's time.
             provenAtNanos = queriedAtNanos - TimeUnit.MILLISECONDS.toNanos(generationTtlMillis() - millisLeft);
             if (!isProven) {
                 log.debug("A log follower has caught up for the cache {}", name());

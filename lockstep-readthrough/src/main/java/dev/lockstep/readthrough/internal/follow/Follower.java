@@ -6,19 +6,20 @@ import dev.lockstep.readthrough.internal.jdbc.GateTable;
 import dev.lockstep.readthrough.internal.log.ChangeBuffer;
 import dev.lockstep.readthrough.internal.log.ChangeLog;
 import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
-import dev.lockstep.readthrough.internal.log.KeyKind;
+import dev.lockstep.readthrough.internal.log.ClearCause;
 import dev.lockstep.readthrough.internal.log.LogGapException;
+import dev.lockstep.readthrough.internal.log.OpenTransactionException;
 import dev.lockstep.readthrough.internal.protocol.GateState;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;
 import java.sql.SQLException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -79,6 +80,9 @@ final class Follower {
     /** The subset of {@code caches} whose table and column rules are valid. */
     private final Map<String, FollowedCache> followedByName = new HashMap<>();
 
+    /** The tokens for the column kinds by which this follower reads the log. Readers may have adopted those of another follower. */
+    private final Map<FollowedCache, FollowerTokens> tokensByCache = new HashMap<>();
+
     /** The Redis time of the first heartbeat, since when this follower has seen all changes. */
     private final Map<EpochKey, Long> coveredSinceMillis = new HashMap<>();
 
@@ -131,6 +135,13 @@ final class Follower {
             }
         } catch (LogGapException gap) {
             clearAllCaches(gap);
+            // An event that is unreadable before the first heartbeat is likely to end the next attempt too.
+            if (!hasReceivedHeartbeat && !stopped && gap.clearCause() == ClearCause.NO_KEYS) {
+                failure = "The follower has stopped, since " + gap.getMessage();
+            }
+        } catch (OpenTransactionException e) {
+            failure = e.getMessage();
+            caches.forEach(cache -> cache.onOpenTransaction(e.getMessage()));
         } catch (SQLException | RuntimeException e) {
             failure = stopped ? null : e instanceof SQLException ? e.getMessage() : e.toString();
         } catch (InterruptedException e) {
@@ -149,7 +160,7 @@ final class Follower {
         try {
             for (FollowedCache cache : followedByName.values()) {
                 cache.onCleared(gap.clearCause(), String.valueOf(gap.getMessage()));
-                dependencies.invalidator().delete(cache.keyspace.generationKeys());
+                dependencies.invalidator().delete(tokensOf(cache).proofKeys());
             }
         } catch (SQLException | InterruptedException e) {
             // The tokens expire instead.
@@ -157,15 +168,11 @@ final class Follower {
     }
 
     private void follow(ChangeLog changeLog) throws SQLException, InterruptedException {
-        // Opening the log also looks up each cache's tables and key columns. A cache gets either its key types, or an
-        // error.
-        ChangeLog.ResolvedRules rules = changeLog.open();
+        ChangeLog.ResolvedRules rules = changeLog.open(reason -> caches.forEach(cache -> cache.onWaiting(reason)));
         for (FollowedCache cache : caches) {
-            Set<KeyKind> kinds = rules.keyKindsByCache().get(cache.name());
-            if (kinds == null) {
-                cache.onFollowerStopped(rules.errorsByCache().get(cache.name()));
-            } else {
-                cache.setKeyKinds(kinds);
+            FollowerTokens tokens = cache.applyResolution(rules);
+            if (tokens != null) {
+                tokensByCache.put(cache, tokens);
                 followedByName.put(cache.name(), cache);
             }
         }
@@ -202,8 +209,8 @@ final class Follower {
         Map<RedisKey, CompletableFuture<@Nullable Testimony<Long>>> timeReplies = new HashMap<>();
         followedByName
                 .values()
-                .forEach(cache -> cache.keyspace
-                        .generationKeys()
+                .forEach(cache -> tokensOf(cache)
+                        .proofKeys()
                         .forEach(generationKey -> timeReplies.put(
                                 generationKey, dependencies.scripts().serverTimeMillis(generationKey))));
         timeReplies.values().forEach(CompletableFuture::join);
@@ -237,14 +244,25 @@ final class Follower {
     private void delete(ChangeBuffer.Batch batch) throws SQLException, InterruptedException {
         List<RedisKey> redisKeys = new ArrayList<>();
         batch.clearsByCache().forEach((name, clear) -> {
-            redisKeys.addAll(cacheOf(name).keyspace.generationKeys());
+            redisKeys.addAll(tokensOf(cacheOf(name)).proofKeys());
             cacheOf(name).onCleared(clear.cause(), clear.detail());
         });
-        batch.keysByCache()
-                .forEach((name, keys) ->
-                        keys.forEach(key -> redisKeys.add(cacheOf(name).keyspace.unnormalizedKey(key))));
+        batch.tablesByCache()
+                .forEach((name, tables) -> tables.forEach(
+                        table -> redisKeys.add(tokensOf(cacheOf(name)).tableKey(table))));
+        batch.keysByCache().forEach((name, keys) -> {
+            FollowedCache cache = cacheOf(name);
+            keys.forEach(key -> Collections.addAll(
+                    redisKeys,
+                    cache.keyspace.unnormalizedKey(key),
+                    tokensOf(cache).rowKey(key)));
+        });
         dependencies.invalidator().delete(redisKeys);
         batch.keysByCache().forEach((name, keys) -> cacheOf(name).deletedKeys.add(keys.size()));
+    }
+
+    private FollowerTokens tokensOf(FollowedCache cache) {
+        return Objects.requireNonNull(tokensByCache.get(cache));
     }
 
     private FollowedCache cacheOf(String name) {
@@ -252,14 +270,14 @@ final class Follower {
     }
 
     /**
-     * Extends a cache's generation tokens after a heartbeat has come back. If all succeed, it also renews the cache's proof key, whose TTL
+     * Extends a cache's generation tokens after a heartbeat has come back. If all succeed, it also renews the cache's status key, whose TTL
      * shows other processes that a follower is keeping up.
      */
     private void extendGenerations(FollowedCache cache, Heartbeat heartbeat) {
         cache.onFollowing();
         GateState gate = dependencies.gate().lastKnownState();
         CompletableFuture<Boolean> allExtended = CompletableFuture.completedFuture(true);
-        for (RedisKey generationKey : cache.keyspace.generationKeys()) {
+        for (RedisKey generationKey : tokensOf(cache).proofKeys()) {
             EpochKey epochKey = new EpochKey(
                     generationKey, gate.epochAt(generationKey.slot()).epochId());
             // All changes between these two Redis times have been processed. A time is null if none was recorded in
@@ -287,7 +305,9 @@ final class Follower {
             long remainingMillis = cache.generationTtlMillis()
                     - TimeUnit.NANOSECONDS.toMillis(nanoClock.getAsLong() - heartbeat.startNanos);
             if (proven && remainingMillis > 0) {
-                dependencies.scripts().keepAlive(cache.proofKey(), remainingMillis);
+                dependencies
+                        .scripts()
+                        .keepAlive(cache.statusKey(), tokensOf(cache).encodedCatalog(), remainingMillis);
             }
         });
     }

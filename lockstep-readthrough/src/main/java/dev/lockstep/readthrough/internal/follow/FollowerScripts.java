@@ -35,7 +35,8 @@ final class FollowerScripts {
      *
      * <p>An existing token's expiry minus the TTL ({@code proven}) is the time up to which changes have been processed. The token is
      * extended only if it has the same configuration, and this follower was already reading the log at that time. Otherwise a change in
-     * between could have been missed.
+     * between could have been missed. If no other follower has extended such a token for 10 s, it is deleted, so that a long bound does
+     * not prolong the gap.
      *
      * <ul>
      *   <li>ARGV[1]: {@code N<epochId>:}
@@ -53,13 +54,17 @@ final class FollowerScripts {
             local left = redis.call('PTTL', KEYS[1])
             if left < 0 then redis.call('DEL', KEYS[1]) return 0 end
             local proven = now + left - life
-            if not name:find('^' .. ARGV[1] .. ARGV[2]) or proven < tonumber(ARGV[4]) then return 0 end
+            if not name:find('^' .. ARGV[1] .. ARGV[2]) then return 0 end
+            if proven < tonumber(ARGV[4]) then
+              if ARGV[5] - proven > 10000 then redis.call('DEL', KEYS[1]) end
+              return 0
+            end
             if proven < tonumber(ARGV[5]) then redis.call('PEXPIREAT', KEYS[1], string.format('%d', ARGV[5] + life)) end
             return 1""";
 
-    /** Makes KEYS[1] exist for at least ARGV[1] more milliseconds. */
+    /** Sets KEYS[1] to ARGV[2] for ARGV[1] milliseconds, unless it lives longer already. */
     private static final String EXTEND_TTL_SCRIPT =
-            "if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[1]) then redis.call('SET', KEYS[1], '1', 'PX', ARGV[1]) end return 1";
+            "if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[1]) then redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[1]) end return 1";
 
     /** Sets KEYS[1] to the holder ARGV[1] for ARGV[2] milliseconds. Returns 0 if it has another holder. */
     private static final String ACQUIRE_SCRIPT =
@@ -106,8 +111,8 @@ final class FollowerScripts {
     }
 
     /** Makes a key exist for at least this long. */
-    void keepAlive(String key, long ttlMillis) {
-        var unused = eval(EXTEND_TTL_SCRIPT, key, "" + ttlMillis);
+    void keepAlive(String key, String value, long ttlMillis) {
+        var unused = eval(EXTEND_TTL_SCRIPT, key, "" + ttlMillis, value);
     }
 
     /** Negative if the key is missing, or Redis has not answered. */
@@ -129,7 +134,7 @@ final class FollowerScripts {
     @Nullable
     String findPermissionError(FollowedCache cache) {
         // Probe with a nonexistent key beside one of the cache's real keys, so that ACL key patterns are tested too.
-        String error = eval(PERMISSION_PROBE_SCRIPT, cache.proofKey() + ":none")
+        String error = eval(PERMISSION_PROBE_SCRIPT, cache.statusKey() + ":none")
                 .handle((result, failure) ->
                         failure instanceof RedisCommandExecutionException ? failure.getMessage() : null)
                 .join();

@@ -15,7 +15,6 @@ import java.sql.SQLTransientException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -123,8 +122,7 @@ public final class FollowerSupervisor {
                         + ") than the cache's own (" + dependencies.gate().primaryServer()
                         + "). Expected the same database on the primary.");
             }
-            cache.setKeyKinds(
-                    Objects.requireNonNull(checked.rules().keyKindsByCache().get(cache.name())));
+            cache.applyResolution(checked.rules());
         } catch (SQLException e) {
             dependencies.gate().readFresh(); // throws if the cause is a database outage
             if (ChangeLogFactory.isLockTimeout(e)) {
@@ -180,12 +178,13 @@ public final class FollowerSupervisor {
      */
     private void supervise(List<FollowedCache> currentCaches, long heartbeatIntervalNanos) throws InterruptedException {
         long nowNanos = nanoClock.getAsLong();
-        // The TTL of a cache's proof key shows when any follower last confirmed that it had missed no change.
+        // The TTL of a cache's status key shows when any follower last confirmed that it had missed no change.
         for (FollowedCache cache : currentCaches) {
             var unused = dependencies
                     .scripts()
-                    .remainingTtlMillis(cache.proofKey())
+                    .remainingTtlMillis(cache.statusKey())
                     .thenAccept(ttlMillis -> cache.onProofTtl(ttlMillis, nowNanos));
+            entries.get(cache.statusKey()).thenAccept(reply -> cache.onPublishedCatalog(reply.text()));
         }
         String redisError = entries.takePersistentError();
         if (redisError != null) {
@@ -209,7 +208,7 @@ public final class FollowerSupervisor {
         }
         // Processes with the same caches and rules compete in the same election.
         String group = Digest.of(currentCaches.stream()
-                .map(FollowedCache::proofKey)
+                .map(FollowedCache::statusKey)
                 .sorted()
                 .toList()
                 .toString());

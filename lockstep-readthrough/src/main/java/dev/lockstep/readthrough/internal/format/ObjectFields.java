@@ -12,7 +12,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the fields of the application's keys and values. It does not look into classes of the JDK. */
-final class ObjectFields {
+public final class ObjectFields {
 
     private static final ClassValue<List<Field>> FIELDS_BY_CLASS = new ClassValue<>() {
         @Override
@@ -45,7 +45,7 @@ final class ObjectFields {
     }
 
     /** Returns a container's elements, or else an object's field values. Skips fields that the module system makes inaccessible. */
-    static List<@Nullable Object> parts(Object object) {
+    public static List<@Nullable Object> parts(Object object) {
         List<@Nullable Object> parts = new ArrayList<>();
         if (object instanceof Collection<?> collection) {
             parts.addAll(collection);

@@ -70,6 +70,13 @@ public final class Payload {
                 : "~" + keyFingerprint + "." + Long.toString(shape, Character.MAX_RADIX);
     }
 
+    /** The parent tokens in a stored value's fingerprint, each with its separator. */
+    public static String parentTokensIn(String payload) {
+        String fingerprint = fingerprintIn(payload);
+        int start = fingerprint.indexOf(PARENT_SEPARATOR);
+        return start < 0 ? "" : fingerprint.substring(start, fingerprint.lastIndexOf('.'));
+    }
+
     private static String withoutParents(String fingerprint) {
         int parentsStart = fingerprint.indexOf(PARENT_SEPARATOR);
         if (parentsStart < 0) {

@@ -1,6 +1,7 @@
 package dev.lockstep.readthrough.internal.log;
 
 import com.github.shyiko.mysql.binlog.BinaryLogClient;
+import com.github.shyiko.mysql.binlog.event.Event;
 import com.github.shyiko.mysql.binlog.network.DefaultSSLSocketFactory;
 import com.github.shyiko.mysql.binlog.network.SSLMode;
 import com.github.shyiko.mysql.binlog.network.ServerException;
@@ -112,7 +113,7 @@ final class BinlogConnection {
         client.setConnectTimeout(LogResources.NETWORK_TIMEOUT_MILLIS);
         client.setKeepAlive(false);
         client.setHeartbeatInterval(HEARTBEAT_MILLIS);
-        client.setEventDeserializer(events.newDecoder());
+
         configureTls(client);
         CompletableFuture<Boolean> reachedExpectedServer = new CompletableFuture<>();
         // A failure before the first event fails this call. A later one goes to the buffer, if the server was the
@@ -125,28 +126,22 @@ final class BinlogConnection {
             }
         };
         client.registerLifecycleListener(new BinaryLogClient.AbstractLifecycleListener() {
-            @Override // the library would skip the event, and go on
-            public void onEventDeserializationFailure(BinaryLogClient source, Exception e) {
-                fail.accept(new LogGapException(
-                        ClearCause.NO_KEYS,
-                        "the log has an event that cannot be read: " + Objects.requireNonNullElse(e.getCause(), e)));
-            }
-
             @Override
             public void onCommunicationFailure(BinaryLogClient source, Exception e) {
                 fail.accept(e);
             }
         });
-        client.registerEventListener(event -> {
+        Consumer<Event> listener = event -> {
             reachedExpectedServer.complete(client.getMasterServerId() == serverId);
             try {
                 if (reachedExpectedServer.join()) {
                     events.onEvent(event);
                 }
             } catch (LogGapException | RuntimeException e) {
-                fail.accept(e); // the library would only log it
+                fail.accept(e);
             }
-        });
+        };
+        client.setEventDeserializer(new BinlogDecoder(events, listener, fail));
         LogResources.startReader(() -> {
             try (socket) {
                 client.connect();

@@ -5,39 +5,23 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.github.shyiko.mysql.binlog.event.DeleteRowsEventData;
 import com.github.shyiko.mysql.binlog.event.Event;
 import com.github.shyiko.mysql.binlog.event.EventData;
+import com.github.shyiko.mysql.binlog.event.EventHeaderV4;
 import com.github.shyiko.mysql.binlog.event.EventType;
-import com.github.shyiko.mysql.binlog.event.LRUCache;
 import com.github.shyiko.mysql.binlog.event.QueryEventData;
 import com.github.shyiko.mysql.binlog.event.TableMapEventData;
-import com.github.shyiko.mysql.binlog.event.TransactionPayloadEventData;
 import com.github.shyiko.mysql.binlog.event.UpdateRowsEventData;
 import com.github.shyiko.mysql.binlog.event.WriteRowsEventData;
-import com.github.shyiko.mysql.binlog.event.deserialization.DeleteRowsEventDataDeserializer;
-import com.github.shyiko.mysql.binlog.event.deserialization.EventDataDeserializer;
-import com.github.shyiko.mysql.binlog.event.deserialization.EventDeserializer;
-import com.github.shyiko.mysql.binlog.event.deserialization.EventHeaderV4Deserializer;
-import com.github.shyiko.mysql.binlog.event.deserialization.FormatDescriptionEventDataDeserializer;
-import com.github.shyiko.mysql.binlog.event.deserialization.NullEventDataDeserializer;
-import com.github.shyiko.mysql.binlog.event.deserialization.QueryEventDataDeserializer;
-import com.github.shyiko.mysql.binlog.event.deserialization.RotateEventDataDeserializer;
-import com.github.shyiko.mysql.binlog.event.deserialization.TableMapEventDataDeserializer;
-import com.github.shyiko.mysql.binlog.event.deserialization.TransactionPayloadEventDataDeserializer;
-import com.github.shyiko.mysql.binlog.event.deserialization.UpdateRowsEventDataDeserializer;
-import com.github.shyiko.mysql.binlog.event.deserialization.WriteRowsEventDataDeserializer;
-import com.github.shyiko.mysql.binlog.io.ByteArrayInputStream;
-import java.io.IOException;
 import java.io.Serializable;
 import java.nio.charset.Charset;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.BitSet;
-import java.util.EnumMap;
-import java.util.EnumSet;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
@@ -71,15 +55,14 @@ final class BinlogEventHandler {
             "INTVAR",
             "RAND",
             "USER_VAR",
-            "VIEW_CHANGE");
+            "VIEW_CHANGE",
+            "TRANSACTION_PAYLOAD");
 
     /** The index of {@code version} in {@code lockstep_gate}, where log readers write heartbeats to measure their progress. */
     private static final int HEARTBEAT_COLUMN = 1;
 
-    /** The library holds all rows of a compressed transaction at once. */
-    private static final int MAX_COMPRESSED_BYTES = 256 << 10;
-
-    private static final int TABLE_ID_BYTES = 6;
+    /** LOG_EVENT_IGNORABLE_F, as on the event with which MariaDB begins an encrypted file. The server decrypts what it sends. */
+    private static final int IGNORABLE_FLAG = 0x80;
 
     /** A followed table or {@code lockstep_gate}, as announced by a TABLE_MAP event. */
     private record MappedTable(
@@ -88,6 +71,7 @@ final class BinlogEventHandler {
     private final ChangeBuffer buffer;
     private final MysqlTables.Table gateTable;
     private final boolean isMariaDb;
+    private final Map<TablePattern, String> cacheByPattern;
     private final Supplier<MysqlTables> tableMetadata;
     private final Map<Long, MappedTable> tablesById = new HashMap<>();
     private final Map<String, List<MysqlTables.Dependency>> dependenciesByTable = new HashMap<>();
@@ -97,10 +81,15 @@ final class BinlogEventHandler {
 
     /** @param tableMetadata blocks until the metadata is read, which happens after the log is opened so that no DDL is missed */
     BinlogEventHandler(
-            ChangeBuffer buffer, MysqlTables.Table gateTable, boolean isMariaDb, Supplier<MysqlTables> tableMetadata) {
+            ChangeBuffer buffer,
+            MysqlTables.Table gateTable,
+            boolean isMariaDb,
+            Map<TablePattern, String> cacheByPattern,
+            Supplier<MysqlTables> tableMetadata) {
         this.buffer = buffer;
         this.gateTable = gateTable;
         this.isMariaDb = isMariaDb;
+        this.cacheByPattern = cacheByPattern;
         this.tableMetadata = tableMetadata;
     }
 
@@ -127,94 +116,32 @@ final class BinlogEventHandler {
                     .forEach((table, dependencies) -> dependenciesByTable
                             .computeIfAbsent(loggedTableKey(table), any -> new ArrayList<>())
                             .addAll(dependencies));
-            cacheNames = tables.rules().keyKindsByCache().keySet();
-            schemaPattern = StatementEffect.namePattern(tables.dependenciesByTable().keySet().stream()
-                    .map(MysqlTables.Table::schema)
-                    .toList());
-            tablePattern = StatementEffect.namePattern(tables.dependenciesByTable().keySet().stream()
-                    .map(MysqlTables.Table::name)
-                    .toList());
+            cacheNames = tables.rules().keysByCache().keySet();
+            Set<String> schemaNames = new HashSet<>();
+            Set<String> tableNames = new HashSet<>();
+            for (MysqlTables.Table table : tables.dependenciesByTable().keySet()) {
+                schemaNames.add(table.schema());
+                tableNames.add(table.name());
+            }
+            for (TablePattern pattern : cacheByPattern.keySet()) {
+                Optional.ofNullable(pattern.rule.schema()).ifPresent(schema -> schemaNames.add(schema.text()));
+                tableNames.add(pattern.rule.table().text());
+            }
+            schemaPattern = StatementEffect.namePattern(schemaNames);
+            tablePattern = StatementEffect.namePattern(tableNames);
         }
         return tablePattern;
     }
 
-    /**
-     * Creates a decoder that skips the rows of unrelated tables. That saves work, and avoids failures on column types that the library does
-     * not know.
-     */
-    @SuppressWarnings("rawtypes") // as the library has it
-    EventDeserializer newDecoder() {
-        Map<Long, TableMapEventData> tables = new LRUCache<>(100, 0.75f, 10_000);
-        Map<EventType, EventDataDeserializer> rowDeserializers = new EnumMap<>(EventType.class);
-        for (boolean extended : new boolean[] {false, true}) {
-            rowDeserializers.put(
-                    extended ? EventType.EXT_WRITE_ROWS : EventType.WRITE_ROWS,
-                    new WriteRowsEventDataDeserializer(tables).setMayContainExtraInformation(extended));
-            rowDeserializers.put(
-                    extended ? EventType.EXT_UPDATE_ROWS : EventType.UPDATE_ROWS,
-                    new UpdateRowsEventDataDeserializer(tables).setMayContainExtraInformation(extended));
-            rowDeserializers.put(
-                    extended ? EventType.EXT_DELETE_ROWS : EventType.DELETE_ROWS,
-                    new DeleteRowsEventDataDeserializer(tables).setMayContainExtraInformation(extended));
-        }
-        Map<EventType, EventDataDeserializer> deserializers = new EnumMap<>(rowDeserializers);
-        deserializers.put(EventType.FORMAT_DESCRIPTION, new FormatDescriptionEventDataDeserializer());
-        deserializers.put(EventType.ROTATE, new RotateEventDataDeserializer());
-        deserializers.put(EventType.QUERY, new QueryEventDataDeserializer());
-        deserializers.put(EventType.TABLE_MAP, new TableMapEventDataDeserializer());
-        EventDeserializer decoder = new EventDeserializer(
-                new EventHeaderV4Deserializer(), new NullEventDataDeserializer(), deserializers, tables);
-        decoder.setCompatibilityMode(EventDeserializer.CompatibilityMode.CHAR_AND_BINARY_AS_BYTE_ARRAY);
-        // The decoder keeps using this map. Wrap the deserializers only now, after the mode has been applied to the
-        // originals.
-        rowDeserializers.forEach((type, delegate) -> deserializers.put(type, in -> decodeRelevantRows(in, delegate)));
-        deserializers.put(EventType.TABLE_MAP, this::decodeTableMap);
-        deserializers.put(EventType.TRANSACTION_PAYLOAD, BinlogEventHandler::uncompress);
-        return decoder;
-    }
-
-    /**
-     * Decodes a TABLE_MAP event. For an unrelated table it decodes only the ID and name, since the library does not know all column types.
-     */
-    private EventData decodeTableMap(ByteArrayInputStream in) throws IOException {
-        byte[] event = in.read(in.available());
-        ByteArrayInputStream head = new ByteArrayInputStream(event);
-        TableMapEventData table = new TableMapEventData();
-        table.setTableId(head.readLong(TABLE_ID_BYTES));
-        head.read(3); // flags, and the length of the name
-        table.setDatabase(head.readZeroTerminatedString());
-        head.read(1);
-        table.setTable(head.readZeroTerminatedString());
+    /** Whether the rows of this table need to be decoded. */
+    boolean needsRows(TableMapEventData table) {
         ensureMetadataLoaded();
         String key = tableKey(table.getDatabase(), table.getTable());
-        if (!dependenciesByTable.containsKey(key) && !key.equals(loggedTableKey(gateTable))) {
-            return table;
-        }
-        try {
-            return new TableMapEventDataDeserializer().deserialize(new ByteArrayInputStream(event));
-        } catch (RuntimeException e) {
-            throw new IOException(
-                    table.getTable()
-                            + " has a type of column that the binlog library does not know, such as COMPRESSED",
-                    e);
-        }
+        return dependenciesByTable.containsKey(key) || key.equals(loggedTableKey(gateTable));
     }
 
-    private @Nullable EventData decodeRelevantRows(ByteArrayInputStream in, EventDataDeserializer<?> delegate)
-            throws IOException {
-        byte[] event = in.read(in.available());
-        return tablesById.containsKey(new ByteArrayInputStream(event).readLong(TABLE_ID_BYTES))
-                ? delegate.deserialize(new ByteArrayInputStream(event))
-                : null;
-    }
-
-    private static EventData uncompress(ByteArrayInputStream in) throws IOException {
-        if (in.available() > MAX_COMPRESSED_BYTES) {
-            throw new IOException("the log has a compressed transaction that is too large to read");
-        }
-        TransactionPayloadEventDataDeserializer decoder = new TransactionPayloadEventDataDeserializer();
-        decoder.setCompatibilityModes(EnumSet.of(EventDeserializer.CompatibilityMode.CHAR_AND_BINARY_AS_BYTE_ARRAY));
-        return decoder.deserialize(in);
+    boolean needsRows(long tableId) {
+        return tablesById.containsKey(tableId);
     }
 
     void onEvent(Event event) throws LogGapException {
@@ -237,16 +164,15 @@ final class BinlogEventHandler {
                             rows.getTableId(),
                             new RowImage(rows.getIncludedColumnsBeforeUpdate(), row.getKey()),
                             new RowImage(rows.getIncludedColumns(), row.getValue())));
-        } else if (data instanceof TransactionPayloadEventData compressed) {
-            for (Event inside : compressed.getUncompressedEvents()) {
-                onEvent(inside);
-            }
         } else if (data instanceof QueryEventData query) {
             // Another schema may have a table of the same name.
             boolean mentionsFollowedSchema = schemaPattern
                     .matcher(query.getDatabase() + " " + query.getSql())
                     .find();
             onStatement(query.getSql(), mentionsFollowedSchema ? tableNames : StatementEffect.MATCH_NOTHING);
+            if (mentionsFollowedSchema && StatementEffect.mayReplaceView(query.getSql())) {
+                cacheNames.forEach(cache -> buffer.addClear(cache, ClearCause.DDL, "a view may have been replaced"));
+            }
         } else if (type == EventType.PARTIAL_UPDATE_ROWS_EVENT) {
             tablesById
                     .values()
@@ -256,7 +182,9 @@ final class BinlogEventHandler {
                             "a partial update of JSON, perhaps in " + table.name)));
         } else if (type == EventType.XID) {
             tablesById.clear(); // each transaction names its tables again
-        } else if (!IGNORED_EVENT_TYPES.contains(type.name()) && !EventType.isRowMutation(type)) {
+        } else if (!IGNORED_EVENT_TYPES.contains(type.name())
+                && !EventType.isRowMutation(type)
+                && (event.<EventHeaderV4>getHeader().getFlags() & IGNORABLE_FLAG) == 0) {
             throw new LogGapException(ClearCause.NO_KEYS, "the log has an event of the type " + type);
         }
     }
@@ -272,6 +200,18 @@ final class BinlogEventHandler {
         } else {
             tablesById.remove(table.getTableId());
         }
+        cacheByPattern.forEach((pattern, cache) -> {
+            if (cacheNames.contains(cache)
+                    && dependencies.stream()
+                            .noneMatch(dependency -> dependency.cache().equals(cache))
+                    && pattern.match(table.getDatabase(), table.getTable()) != null) {
+                buffer.addClear(
+                        cache,
+                        ClearCause.NO_KEYS,
+                        table.getDatabase() + "." + table.getTable()
+                                + " is new, or the follower's user may not see it");
+            }
+        });
     }
 
     /** Handles a statement that was logged as SQL text. It may have altered a followed table, or changed rows whose keys are unknown. */
@@ -327,7 +267,7 @@ final class BinlogEventHandler {
         // A key column names the keys to invalidate. A whole-table dependency always clears the cache. The parent of a
         // foreign key clears it only if the change cascades, since the binlog omits cascaded changes.
         for (MysqlTables.Dependency dependency : table.dependencies) {
-            if (dependency instanceof MysqlTables.KeyColumn keyed) {
+            if (dependency instanceof MysqlTables.KeyColumns keyed) {
                 invalidateKeys(table, keyed, before, after);
             } else if (!(dependency instanceof MysqlTables.CascadeParent parent)) {
                 buffer.addClear(dependency.cache(), ClearCause.TABLE, table.name);
@@ -347,40 +287,24 @@ final class BinlogEventHandler {
     }
 
     private void invalidateKeys(
-            MappedTable table, MysqlTables.KeyColumn dependency, @Nullable RowImage before, @Nullable RowImage after) {
+            MappedTable table, MysqlTables.KeyColumns dependency, @Nullable RowImage before, @Nullable RowImage after) {
         // MariaDB has hidden columns at the end, and MySQL may have one in front.
         boolean layoutMatches = isMariaDb
                 ? table.columnCount >= dependency.columnCount()
                 : table.columnCount == dependency.columnCount();
-        // The row after an update may leave out what has not changed.
-        if (!layoutMatches || !Objects.requireNonNullElse(before, after).has(dependency.columnIndex())) {
+        RowImage first = Objects.requireNonNullElse(before, after);
+        if (!layoutMatches || !dependency.columns().stream().allMatch(column -> first.has(column.index()))) {
             buffer.addClear(dependency.cache(), ClearCause.NO_KEYS, "the log lacks the key's column of " + table.name);
             return;
         }
-        for (RowImage row : Arrays.asList(before, after)) {
-            Serializable value =
-                    row == null || !row.has(dependency.columnIndex()) ? null : row.get(dependency.columnIndex());
-            if (value != null) {
-                buffer.addKey(dependency.cache(), keyText(value, dependency.unsignedBits()));
+        for (RowImage row : before == null || after == null ? List.of(first) : List.of(before, after)) {
+            List<@Nullable String> values = new ArrayList<>(dependency.columns().size());
+            for (MysqlTables.KeyColumn column : dependency.columns()) {
+                // The row after an update may leave out what has not changed.
+                Serializable value = (row.has(column.index()) ? row : first).get(column.index());
+                values.add(value == null ? null : MysqlTypes.toText(value, column.isUuid(), column.unsignedBits()));
             }
+            dependency.invalidation().addTo(buffer, values);
         }
-    }
-
-    /**
-     * Formats a column value as a cache key, without trailing spaces. {@code unsignedBits} is the width of an unsigned integer column; 0
-     * for other columns.
-     */
-    private static String keyText(Serializable value, int unsignedBits) {
-        if (value instanceof byte[] bytes) {
-            int length = bytes.length;
-            while (length > 0 && bytes[length - 1] == ' ') {
-                length--;
-            }
-            return new String(bytes, 0, length, UTF_8);
-        }
-        long number = ((Number) value).longValue();
-        return unsignedBits == 0
-                ? Long.toString(number)
-                : Long.toUnsignedString(number & (-1L >>> (Long.SIZE - unsignedBits)));
     }
 }

@@ -32,21 +32,24 @@ public final class ChangeBuffer {
     /**
      * Everything buffered since the last {@link ChangeBuffer#take}.
      *
+     * @param keysByCache the canonical keys of the changed rows
+     * @param tablesByCache their tables, as the rules name them
      * @param heartbeats tokens that were committed to measure progress. All changes logged before them are in this batch or an earlier one
      * @param transactionIds PostgreSQL's IDs of the transactions that made the changes
      */
     public record Batch(
             Map<String, Set<String>> keysByCache,
+            Map<String, Set<String>> tablesByCache,
             Map<String, Clear> clearsByCache,
             List<Long> heartbeats,
             Set<Integer> transactionIds) {
 
         Batch() {
-            this(new HashMap<>(), new HashMap<>(), new ArrayList<>(), new HashSet<>());
+            this(new HashMap<>(), new HashMap<>(), new HashMap<>(), new ArrayList<>(), new HashSet<>());
         }
 
         boolean hasChanges() {
-            return !keysByCache.isEmpty() || !clearsByCache.isEmpty();
+            return !keysByCache.isEmpty() || !tablesByCache.isEmpty() || !clearsByCache.isEmpty();
         }
     }
 
@@ -58,6 +61,11 @@ public final class ChangeBuffer {
     /** The following changes belong to this transaction. */
     synchronized void beginTransaction(int id) {
         currentTransactionId = id;
+    }
+
+    synchronized void addTable(String cache, String table) {
+        batch.tablesByCache.computeIfAbsent(cache, any -> new HashSet<>()).add(table);
+        recordTransaction();
     }
 
     synchronized void addKey(String cache, String key) {

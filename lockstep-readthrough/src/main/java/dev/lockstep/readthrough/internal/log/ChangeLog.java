@@ -2,7 +2,6 @@ package dev.lockstep.readthrough.internal.log;
 
 import java.sql.SQLException;
 import java.util.Map;
-import java.util.Set;
 import java.util.function.Consumer;
 
 /**
@@ -15,12 +14,12 @@ public interface ChangeLog extends AutoCloseable {
     record GateReply(String state, String server) {}
 
     /**
-     * The result of checking each cache's {@code table(column)} rules against the database's catalog.
+     * The result of checking each cache's rules against the database's catalog.
      *
-     * @param keyKindsByCache the types of the key columns, for caches with valid rules
+     * @param keysByCache for caches with valid rules
      * @param errorsByCache what is wrong, for the other caches
      */
-    record ResolvedRules(Map<String, Set<KeyKind>> keyKindsByCache, Map<String, String> errorsByCache) {}
+    record ResolvedRules(Map<String, KeyCatalog> keysByCache, Map<String, String> errorsByCache) {}
 
     /** @param server the ID of the server that was checked */
     record CheckResult(ResolvedRules rules, String server) {}
@@ -33,8 +32,12 @@ public interface ChangeLog extends AutoCloseable {
      */
     CheckResult check(Consumer<String> warnings) throws SQLException, InterruptedException;
 
-    /** When it returns, the log will have every commit that becomes visible later. */
-    ResolvedRules open() throws SQLException, InterruptedException;
+    /**
+     * When it returns, the log will have every commit that becomes visible later.
+     *
+     * @param onWaiting receives the reason if that takes long
+     */
+    ResolvedRules open(Consumer<String> onWaiting) throws SQLException, InterruptedException;
 
     /** Commits a positive token. When {@link #take} returns it, all earlier commits have been delivered. */
     GateReply writeHeartbeat(long token) throws SQLException;

@@ -32,7 +32,7 @@ final class MysqlLog implements ChangeLog {
 
     private static final String SETTINGS_QUERY = """
             show global variables where variable_name in ('version', 'log_bin', 'binlog_format', 'binlog_order_commits', 'binlog_row_image',
-              'log_bin_compress', 'binlog_transaction_compression', 'binlog_row_value_options', 'wsrep_on', 'log_slave_updates')""";
+              'log_bin_compress', 'binlog_row_value_options', 'wsrep_on', 'log_slave_updates')""";
 
     private final ChangeLogFactory factory;
     /** The tables and key columns that each cache depends on. */
@@ -46,6 +46,9 @@ final class MysqlLog implements ChangeLog {
     private String account = "";
     /** Whether the binlog includes the changes of a schema. */
     private Predicate<String> isLogged = schema -> true;
+
+    /** Describes the tables when the log was opened. The binlog may omit DDL, so each heartbeat compares this. */
+    private String catalogFingerprint = "";
 
     private long lastBatchNanos;
 
@@ -100,10 +103,10 @@ final class MysqlLog implements ChangeLog {
                 problems.add(String.valueOf(e.getMessage()));
             }
         }
-        problems.requireNone();
+        problems.throwIfFatal();
+        problems.warnings().forEach(warnings);
         Map.of(
                         "log_bin_compress", "ON",
-                        "binlog_transaction_compression", "ON",
                         "binlog_row_value_options", "PARTIAL_JSON",
                         "binlog_row_image", "MINIMAL")
                 .forEach((setting, value) -> {
@@ -191,32 +194,48 @@ final class MysqlLog implements ChangeLog {
         MysqlTables.Table gateTable = new MysqlTables.Table(factory.gateSql().schema(), "lockstep_gate");
         // A random ID in the upper half of the 32-bit range. Each binlog reader needs its own.
         long replicaServerId = (1L << 31) | (factory.newToken() & Integer.MAX_VALUE);
+        Map<TablePattern, String> cacheByPattern = new HashMap<>();
+        rulesByCache.forEach((cache, rules) -> rules.stream()
+                .filter(Rule::isPattern)
+                .forEach(rule -> cacheByPattern.put(new TablePattern(rule, factory.schemas()), cache)));
         new BinlogConnection(login, connection())
                 .open(
                         replicaServerId,
-                        new BinlogEventHandler(buffer, gateTable, isMariaDb(), tableMetadata::join),
+                        new BinlogEventHandler(buffer, gateTable, isMariaDb(), cacheByPattern, tableMetadata::join),
                         buffer,
                         resources);
     }
 
     @Override
-    public ResolvedRules open() throws SQLException, InterruptedException {
+    public ResolvedRules open(Consumer<String> onWaiting) throws SQLException, InterruptedException {
         Login login = factory.logins().get();
         SetUpProblems problems = new SetUpProblems();
         connect(login, problems);
-        problems.requireNone();
+        problems.throwIfFatal();
         // Throws if the server is not the primary.
         ChangeLogFactory.parseGateRow(Row.queryOne(connection(), factory.gateQuery()));
         openBinlog(login);
-        // Read the metadata after opening the binlog, so that no DDL is missed. The result lists invalid rules, so the
-        // problems are ignored.
-        tableMetadata.complete(readTableMetadata(new SetUpProblems()));
         if (Row.queryAll(connection(), "select id from " + factory.gateSql().table() + " where id = 2")
                 .isEmpty()) {
             Row.executeUnprepared(connection(), insertHeartbeatRowSql());
         }
+        // DDL that was logged before the binlog was opened must be visible before the metadata is read.
         awaitEarlierCommits();
-        return tableMetadata.join().rules();
+        MysqlTables tables = readTableMetadata(new SetUpProblems());
+        catalogFingerprint = readFingerprint(tables);
+        if (!readTableMetadata(new SetUpProblems()).equals(tables)) {
+            throw tableAltered(); // the fingerprint may be newer than the metadata
+        }
+        tableMetadata.complete(tables);
+        return tables.rules();
+    }
+
+    private String readFingerprint(MysqlTables tables) throws SQLException {
+        return tables.readFingerprint(connection(), factory.schemas().get(0), rulesByCache);
+    }
+
+    private static LogGapException tableAltered() {
+        return new LogGapException(ClearCause.DDL, "a followed table was altered");
     }
 
     /** An administrator can write even to a replica, so each write checks the server's role itself. */
@@ -233,7 +252,10 @@ final class MysqlLog implements ChangeLog {
         // follower.
         if (!resolved.errorsByCache().isEmpty()
                 && !readTableMetadata(new SetUpProblems()).rules().equals(resolved)) {
-            throw new LogGapException(ClearCause.DDL, "a followed table was altered");
+            throw tableAltered();
+        }
+        if (!readFingerprint(tableMetadata.join()).equals(catalogFingerprint)) {
+            throw tableAltered();
         }
         writeToken(token);
         return ChangeLogFactory.parseGateRow(Row.queryOne(connection(), factory.gateQuery()));

@@ -1,11 +1,13 @@
 package dev.lockstep.readthrough.internal.log;
 
+import dev.lockstep.readthrough.internal.log.RuleResolution.Column;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
-import java.util.EnumSet;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -13,6 +15,7 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,12 +51,25 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
     record WholeTable(String cache) implements Dependency {}
 
     /**
-     * A dependency in which one column holds the cache key.
+     * A dependency in which columns make up the cache key.
      *
      * @param columnCount the number of columns in the table
-     * @param unsignedBits the width of an unsigned integer column, else 0. The binlog does not record signedness
      */
-    record KeyColumn(String cache, int columnIndex, int columnCount, int unsignedBits) implements Dependency {}
+    record KeyColumns(RowInvalidation invalidation, List<KeyColumn> columns, int columnCount) implements Dependency {
+        @Override
+        public String cache() {
+            return invalidation.cache();
+        }
+    }
+
+    record KeyColumn(int index, boolean isUuid, int unsignedBits) {
+        static KeyColumn of(Column column) {
+            return new KeyColumn(
+                    column.position() - 1,
+                    column.kind() == KeyKind.BINARY_UUID,
+                    MysqlTypes.unsignedBits(column.type()));
+        }
+    }
 
     /**
      * A parent table whose changes cascade, by a foreign key, into a table that the cache depends on. The binlog omits the cascaded
@@ -67,15 +83,19 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
     /** Columns: 0 schema, 1 table, 2 engine. */
     private static final String TABLES_QUERY = """
             select table_schema, table_name, coalesce(engine, 'a view') from information_schema.tables
-            where lower(table_name) = lower(?)""";
+            where lower(table_name) like lower(?)""";
 
-    /** Columns: 0 name, 1 position, 2 data type, 3 full type, 4 collation, 5 extra, 6 table. */
+    /** Columns: 0 name, 1 position, 2 type, 3 collation, 4 extra, 5 table. */
     private static final String COLUMNS_QUERY = """
-            select column_name, ordinal_position, data_type, column_type, collation_name, extra, table_name
+            select column_name, ordinal_position, column_type, collation_name, extra, table_name
             from information_schema.columns where table_schema = ? and table_name = ?""";
 
-    private static final Map<String, Integer> BITS_BY_INTEGER_TYPE =
-            Map.of("tinyint", 8, "smallint", 16, "mediumint", 24, "int", 32, "bigint", 64);
+    /** The creation time also shows a rebuild that has ended with the same columns. */
+    private static final String FINGERPRINT_QUERY = """
+        select count(*), sum(crc32(concat_ws(' ', table_schema, table_name, create_time))) from information_schema.tables where %1$s
+        union all
+        select count(*), sum(crc32(concat_ws(' ', table_schema, table_name, ordinal_position, hex(column_name), hex(column_type), collation_name)))
+        from information_schema.columns where %1$s""";
 
     private static final String QUOTED_NAME = "`(?:[^`]|``)++`";
     /** Groups: 1 referenced schema, 2 referenced table, 3 referenced columns, 4 the ON DELETE and ON UPDATE clauses. */
@@ -103,56 +123,146 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
             for (Rule rule : cache.getValue()) {
                 resolver.resolve(rule);
             }
-            if (resolver.problems.isEmpty()) {
-                rules.keyKindsByCache().put(cache.getKey(), resolver.kinds);
+            if (resolver.result.addTo(rules, problems)) {
                 resolver.dependenciesByTable.forEach((table, dependencies) -> dependenciesByTable
                         .computeIfAbsent(table, any -> new ArrayList<>())
                         .addAll(dependencies));
-            } else {
-                rules.errorsByCache().put(cache.getKey(), resolver.problems.toString());
-                problems.addAll(resolver.problems);
             }
         }
         return new MysqlTables(dependenciesByTable, rules);
     }
 
+    /** A text that changes with the definitions of these tables, and with the tables that the rules' patterns match. */
+    String readFingerprint(Connection connection, String defaultSchema, Map<String, List<Rule>> rulesByCache)
+            throws SQLException {
+        StringBuilder fingerprint = new StringBuilder();
+        for (Rule rule : rulesByCache.values().stream()
+                .flatMap(List::stream)
+                .filter(Rule::isPattern)
+                .distinct()
+                .toList()) {
+            fingerprint.append(findMatches(connection, defaultSchema, rule).keySet());
+        }
+        List<String> schemas = dependenciesByTable.keySet().stream()
+                .map(Table::schema)
+                .distinct()
+                .toList();
+        List<String> names = dependenciesByTable.keySet().stream()
+                .map(Table::name)
+                .distinct()
+                .toList();
+        if (!names.isEmpty()) {
+            String condition = "table_schema in (?" + ", ?".repeat(schemas.size() - 1) + ") and table_name in (?"
+                    + ", ?".repeat(names.size() - 1) + ")";
+            fingerprint.append(Row.queryAll(
+                    connection,
+                    FINGERPRINT_QUERY.formatted(condition),
+                    Stream.of(schemas, names, schemas, names)
+                            .flatMap(List::stream)
+                            .toArray(String[]::new)));
+        }
+        return fingerprint.toString();
+    }
+
+    /** The rows of {@code TABLES_QUERY} for the tables of a pattern, each with the text at its asterisk. */
+    private static Map<Row, String> findMatches(Connection connection, String defaultSchema, Rule rule)
+            throws SQLException {
+        TablePattern pattern = new TablePattern(rule, List.of(defaultSchema));
+        SqlIdentifier schema = Objects.requireNonNullElse(rule.schema(), new SqlIdentifier(defaultSchema, true));
+        Map<Row, String> wildcardByTable = new LinkedHashMap<>();
+        for (Row table : Row.queryAll(
+                connection,
+                TABLES_QUERY + " and lower(table_schema) like lower(?) order by 1, 2",
+                rule.table().toLike(),
+                schema.toLike())) {
+            String wildcard = pattern.match(table.text(0), table.text(1));
+            if (wildcard != null && (pattern.includesViews() || !table.text(2).equals("a view"))) {
+                wildcardByTable.put(table, wildcard);
+            }
+        }
+        return wildcardByTable;
+    }
+
     /** Resolves the rules of one cache. */
     private static final class RuleResolver {
-        final SetUpProblems problems = new SetUpProblems();
-        final Set<KeyKind> kinds = EnumSet.noneOf(KeyKind.class);
+        final RuleResolution result;
         final Map<Table, Set<Dependency>> dependenciesByTable = new HashMap<>();
         private final Connection connection;
         private final String schema;
         private final String account;
         private final Predicate<String> isLogged;
-        private final String cache;
+        private final Map<String, List<Row>> tablesByName = new HashMap<>();
 
         RuleResolver(Connection connection, String schema, String account, Predicate<String> isLogged, String cache) {
             this.connection = connection;
             this.schema = schema;
             this.account = account;
             this.isLogged = isLogged;
-            this.cache = cache;
+            this.result = new RuleResolution(cache);
         }
 
         void resolve(Rule rule) throws SQLException {
-            // Without a schema in the rule, use the default schema as a quoted (true) identifier.
-            Table table = findTable(
-                    rule, Objects.requireNonNullElse(rule.schema(), new SqlIdentifier(schema, true)), rule.table());
-            if (table == null) {
+            Map<Table, String> wildcardByTable = findTables(rule);
+            Map<Table, List<Column>> columnsByTable = new HashMap<>();
+            Map<Table, List<Column>> keyColumnsByTable = new HashMap<>();
+            for (Table table : wildcardByTable.keySet()) {
+                List<Column> columns = columnsOf(table);
+                columnsByTable.put(table, columns);
+                List<Column> keyColumns = RuleResolution.findColumns(rule, columns, false);
+                if (keyColumns != null) {
+                    keyColumnsByTable.put(table, keyColumns);
+                }
+            }
+            if (keyColumnsByTable.isEmpty()) {
+                columnsByTable.values().stream()
+                        .findFirst()
+                        .ifPresent(columns -> result.reportMissingColumn(rule, columns));
                 return;
             }
-            SqlIdentifier column = rule.column();
-            Dependency dependency = column == null ? new WholeTable(cache) : resolveKeyColumn(rule, table, column);
-            if (dependency != null) {
+            RowNamer namer = result.addRule(rule, keyColumnsByTable.values());
+            for (Map.Entry<Table, List<Column>> entry : columnsByTable.entrySet()) {
+                Table table = entry.getKey();
+                List<Column> keyColumns = keyColumnsByTable.get(table);
+                Dependency dependency = new WholeTable(result.cache);
+                if (keyColumns == null) {
+                    result.warnOfTableWithoutColumn(rule, table.toString());
+                } else if (namer != null) {
+                    dependency = new KeyColumns(
+                            result.addTable(rule, namer, wildcardByTable.getOrDefault(table, "")),
+                            keyColumns.stream().map(KeyColumn::of).toList(),
+                            entry.getValue().size());
+                }
                 add(rule, table, dependency);
             }
         }
 
+        /** The rule's tables, each with the text at the pattern's asterisk. Reports a problem if there is none. */
+        private Map<Table, String> findTables(Rule rule) throws SQLException {
+            if (!rule.isPattern()) {
+                Table table = findTable(
+                        rule, Objects.requireNonNullElse(rule.schema(), new SqlIdentifier(schema, true)), rule.table());
+                return table == null ? Map.of() : Map.of(table, "");
+            }
+            Map<Table, String> wildcardByTable = new HashMap<>();
+            findMatches(connection, schema, rule).forEach((row, wildcard) -> {
+                Table table = checkTable(rule, row);
+                if (table != null) {
+                    wildcardByTable.put(table, wildcard);
+                }
+            });
+            if (wildcardByTable.isEmpty()) {
+                result.problemsOf(rule).add(rule, "names no table that the user " + account + " may see");
+            }
+            return wildcardByTable;
+        }
+
         private @Nullable Table findTable(Rule rule, SqlIdentifier schemaName, SqlIdentifier name) throws SQLException {
-            List<Row> tables = Row.queryAll(connection, TABLES_QUERY, name.text());
-            // Match the schema (column 0), then the table (column 1). False selects MySQL's rules for the case of
-            // names.
+            // The schemas of all tenants have parent tables of the same name.
+            List<Row> tables = tablesByName.get(name.text());
+            if (tables == null) {
+                tables = Row.queryAll(connection, TABLES_QUERY, name.toLike());
+                tablesByName.put(name.text(), tables);
+            }
             Row schemaRow = Row.findByName(tables, 0, schemaName, false);
             Row tableRow = schemaRow == null
                     ? null
@@ -165,64 +275,44 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
                             false);
             if (tableRow == null) {
                 Table missing = new Table(schemaName.text(), name.text());
-                problems.add(
-                        rule,
-                        "needs the table " + missing + ". There is no such table, or the user " + account
-                                + " may not see it",
-                        "grant select on " + missing.quoted() + " to " + account);
+                result.problemsOf(rule)
+                        .add(
+                                rule,
+                                "needs the table " + missing + ". There is no such table, or the user " + account
+                                        + " may not see it",
+                                "grant select on " + missing.quoted() + " to " + account);
                 return null;
             }
+            return checkTable(rule, tableRow);
+        }
+
+        private @Nullable Table checkTable(Rule rule, Row tableRow) {
             Table table = new Table(tableRow.text(0), tableRow.text(1));
             if (!tableRow.text(2).equals("InnoDB")) {
-                problems.add(
-                        rule,
-                        "names " + table + ", which is " + tableRow.text(2)
-                                + ". Name the InnoDB tables that the values come from");
+                result.problemsOf(rule)
+                        .add(
+                                rule,
+                                "names " + table + ", which is " + tableRow.text(2)
+                                        + ". Name the InnoDB tables that the values come from");
                 return null;
             }
             if (!isLogged.test(table.schema())) {
-                problems.add(rule, "needs " + table + ", which binlog_do_db or binlog_ignore_db leaves out of the log");
+                result.problemsOf(rule)
+                        .add(rule, "needs " + table + ", which binlog_do_db or binlog_ignore_db leaves out of the log");
             }
             return table;
         }
 
-        private List<Row> columnsOf(Table table) throws SQLException {
+        private List<Column> columnsOf(Table table) throws SQLException {
             return Row.queryAll(connection, COLUMNS_QUERY, table.schema(), table.name()).stream()
-                    .filter(column -> column.text(6).equals(table.name()))
+                    .filter(row -> row.text(5).equals(table.name()))
+                    .map(row -> new Column(
+                            row.text(0),
+                            Integer.parseInt(row.text(1)),
+                            (row.text(2) + " " + row.text(3)).strip(),
+                            row.text(4).contains("VIRTUAL") ? null : MysqlTypes.kindOf(row.text(2), row.text(3))))
+                    .sorted(Comparator.comparingInt(Column::position))
                     .toList();
-        }
-
-        private @Nullable KeyColumn resolveKeyColumn(Rule rule, Table table, SqlIdentifier columnName)
-                throws SQLException {
-            List<Row> columns = columnsOf(table);
-            Row column = Row.findByName(columns, 0, columnName, false);
-            if (column == null) {
-                problems.add(
-                        rule,
-                        "names no column. The table has "
-                                + columns.stream().map(row -> row.text(0)).toList());
-                return null;
-            }
-            Integer bits = BITS_BY_INTEGER_TYPE.get(column.text(2));
-            boolean isText = column.text(2).matches("(var)?char|\\w*text")
-                    && column.text(4).matches("(utf8|ascii).*_bin");
-            if ((bits == null && !isText) || column.text(5).contains("VIRTUAL")) {
-                problems.add(
-                        rule,
-                        "names a column that cannot be a key, since it is "
-                                + String.join(" ", column.text(3), column.text(4), column.text(5))
-                                        .strip()
-                                + ". Expected a stored integer, or UTF-8 text with a binary collation, under which a row has only one"
-                                + " key. Or write " + rule.table() + "(*)");
-                return null;
-            }
-            // PADDED_TEXT is text whose trailing spaces MySQL ignores in comparisons.
-            kinds.add(isText ? KeyKind.PADDED_TEXT : KeyKind.INTEGER);
-            return new KeyColumn(
-                    cache,
-                    Integer.parseInt(column.text(1)) - 1,
-                    columns.size(),
-                    bits != null && column.text(3).contains("unsigned") ? bits : 0);
         }
 
         private void add(Rule rule, Table table, Dependency dependency) throws SQLException {
@@ -247,10 +337,11 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
                 if (!"42000".equals(e.getSQLState())) {
                     throw e;
                 }
-                problems.add(
-                        rule,
-                        "needs the definition of " + child,
-                        "grant select on " + child.quoted() + " to " + account);
+                result.problemsOf(rule)
+                        .add(
+                                rule,
+                                "needs the definition of " + child,
+                                "grant select on " + child.quoted() + " to " + account);
                 return;
             }
             for (Matcher foreignKey = FOREIGN_KEY.matcher(definition); foreignKey.find(); ) {
@@ -267,7 +358,7 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
                             rule,
                             parent,
                             new CascadeParent(
-                                    cache,
+                                    result.cache,
                                     onDelete,
                                     onUpdate ? columnIndexes(parent, foreignKey.group(3)) : List.of()));
                 }
@@ -281,8 +372,8 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
                     .map(name -> SqlIdentifier.parse(name.group()).text())
                     .toList();
             return columnsOf(table).stream()
-                    .filter(column -> columnNames.stream().anyMatch(column.text(0)::equalsIgnoreCase))
-                    .map(column -> Integer.parseInt(column.text(1)) - 1)
+                    .filter(column -> columnNames.stream().anyMatch(column.name()::equalsIgnoreCase))
+                    .map(column -> column.position() - 1)
                     .toList();
         }
     }

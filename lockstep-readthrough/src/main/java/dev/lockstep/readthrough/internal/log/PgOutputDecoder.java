@@ -7,13 +7,13 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Decodes the messages of PostgreSQL's pgoutput plugin, version 1, into cache invalidations. Confined to the thread that reads them. */
 final class PgOutputDecoder {
 
     static final String HEARTBEAT_PREFIX = "lockstep";
 
-    /** For each table, the caches that depend on it and the column that holds their key. Without a column, any change clears the cache. */
     private final Map<Integer, List<PostgresTables.Dependency>> dependenciesByOid;
 
     private final ChangeBuffer buffer;
@@ -61,38 +61,47 @@ final class PgOutputDecoder {
     private void decodeRowChange(ByteBuffer message) {
         int tableOid = message.getInt();
         for (PostgresTables.Dependency dependency : dependenciesByOid.getOrDefault(tableOid, List.of())) {
-            if (dependency.column() == null) {
+            RowInvalidation invalidation = dependency.invalidation();
+            if (invalidation == null) {
                 buffer.addClear(dependency.cache(), ClearCause.TABLE, dependency.table());
             } else if (!readKeys(
                     message.duplicate(),
-                    columnNamesByOid.getOrDefault(tableOid, List.of()).indexOf(dependency.column()),
-                    dependency)) {
+                    dependency.columns().stream()
+                            .map(columnNamesByOid.getOrDefault(tableOid, List.of())::indexOf)
+                            .toList(),
+                    invalidation)) {
                 buffer.addClear(
                         dependency.cache(),
                         ClearCause.NO_KEYS,
-                        "the log lacks the column " + dependency.column() + " of " + dependency.table());
+                        "the log lacks the column " + String.join(" or ", dependency.columns()) + " of "
+                                + dependency.table());
             }
         }
     }
 
-    /** Adds the key column's values in the old and the new row to the buffer. Returns false if neither row has that column. */
-    private boolean readKeys(ByteBuffer rows, int keyColumnIndex, PostgresTables.Dependency dependency) {
-        boolean hasKey = false;
-        while (keyColumnIndex >= 0 && rows.hasRemaining()) {
-            // Skip the tuple type: K or O for the old row, N for the new row.
-            rows.get();
+    /** Invalidates the keys of the old and the new row. Returns false if the message lacks a key column. */
+    private boolean readKeys(ByteBuffer rows, List<Integer> keyIndexes, RowInvalidation invalidation) {
+        // The new row omits unchanged TOAST values, so it starts with the values of the old one.
+        Map<Integer, @Nullable String> valueByIndex = new HashMap<>();
+        while (rows.hasRemaining()) {
+            rows.get(); // K or O for the old row, N for the new row
             for (int i = 0, count = rows.getShort(); i < count; i++) {
                 byte kind = rows.get(); // t: text, n: null, u: unchanged TOAST value
-                hasKey |= i == keyColumnIndex && kind != 'u';
-                if (kind == 't' && i == keyColumnIndex) {
-                    buffer.addKey(dependency.cache(), readLengthPrefixed(rows));
+                if (kind != 'u' && keyIndexes.contains(i)) {
+                    valueByIndex.put(i, kind == 't' ? readLengthPrefixed(rows) : null);
                 } else if (kind == 't') {
                     int length = rows.getInt();
                     rows.position(rows.position() + length);
                 }
             }
+            if (!valueByIndex.keySet().containsAll(keyIndexes)) {
+                return false;
+            }
+            List<@Nullable String> values = new ArrayList<>(keyIndexes.size());
+            keyIndexes.forEach(index -> values.add(valueByIndex.get(index)));
+            invalidation.addTo(buffer, values);
         }
-        return hasKey;
+        return true;
     }
 
     private void decodeTruncate(ByteBuffer message) {

@@ -47,6 +47,8 @@ final class PostgresLog implements ChangeLog {
     /** A new slot may wait for several transactions in turn. */
     private static final long SLOT_TIMEOUT_NANOS = 3 * TRANSACTION_WAIT_NANOS;
 
+    private static final long REPORT_WAIT_AFTER_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private static final long INITIAL_BACKOFF_NANOS = TimeUnit.MICROSECONDS.toNanos(100);
     private static final long MAX_BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
@@ -122,7 +124,8 @@ final class PostgresLog implements ChangeLog {
         }
         ResolvedRules resolved = PostgresTables.read(queries(), factory.schemas(), rulesByCache, problems)
                 .rules();
-        problems.requireNone();
+        problems.throwIfFatal();
+        problems.warnings().forEach(warnings);
         return new CheckResult(
                 resolved,
                 ChangeLogFactory.parseGateRow(queries().queryOne(factory.gateQuery()))
@@ -165,22 +168,28 @@ final class PostgresLog implements ChangeLog {
     }
 
     @Override
-    public ResolvedRules open() throws SQLException, InterruptedException {
+    public ResolvedRules open(Consumer<String> onWaiting) throws SQLException, InterruptedException {
         Login login = factory.logins().get();
         SetUpProblems problems = new SetUpProblems();
         connect(login, problems);
-        problems.requireNone();
+        problems.throwIfFatal();
         ChangeLogFactory.parseGateRow(queries().queryOne(factory.gateQuery())); // throws unless this is the primary
         PostgresTables tables = PostgresTables.read(queries(), factory.schemas(), rulesByCache, new SetUpProblems());
         catalogFingerprint = tables.fingerprint();
         // If no cache has valid rules, there is nothing to stream.
-        if (tables.rules().keyKindsByCache().isEmpty()) {
+        if (tables.rules().keysByCache().isEmpty()) {
             return tables.rules();
         }
         Connection replication = resources.open(login, REPLICATION_PROPERTIES);
         // Creating a slot blocks on open transactions, and retains WAL meanwhile. The reader thread creates it, so
         // that this thread can enforce the WAL limit.
         LogResources.startReader(() -> readLoop(replication, new PgOutputDecoder(tables.dependenciesByOid(), buffer)));
+        long startNanos = factory.nanoClock().getAsLong();
+        await(() -> streaming || factory.nanoClock().getAsLong() - startNanos > REPORT_WAIT_AFTER_NANOS);
+        if (!streaming) {
+            onWaiting.accept("The follower's new replication slot waits for open transactions that have written"
+                    + describeOldestWriter());
+        }
         await(() -> streaming, SLOT_TIMEOUT_NANOS);
         // A commit from before the slot is not in the stream, and may still be invisible. Wait until all older
         // transactions have ended.
@@ -281,21 +290,24 @@ final class PostgresLog implements ChangeLog {
     private void checkServer() throws SQLException {
         SetUpProblems problems = new SetUpProblems();
         checkStandbys(problems);
-        problems.requireNone();
+        problems.throwIfFatal();
         long maxBytes = factory.maxSlotWalBytes().getAsLong();
         if (!queries()
                 .queryAll(SLOT_OVER_LIMIT, slotName, Long.toString(maxBytes))
                 .isEmpty()) {
-            List<Row> oldest = queries().queryAll(OLDEST_WRITER);
-            throw new SQLException(
+
+            throw new OpenTransactionException(
                     "The follower has given up its replication slot, which retained more than the limit of "
                             + (maxBytes >> 20)
                             + " MB of WAL. A slot cannot advance past an open transaction that has written"
-                            + (oldest.isEmpty()
-                                    ? ""
-                                    : "; the oldest is " + oldest.get(0).text(0))
+                            + describeOldestWriter()
                             + ". End long transactions, or raise lockstep.follow.max-slot-wal-size or CachedDatabase.maxSlotWalBytes");
         }
+    }
+
+    private String describeOldestWriter() throws SQLException {
+        List<Row> oldest = queries().queryAll(OLDEST_WRITER);
+        return oldest.isEmpty() ? "" : "; the oldest is " + oldest.get(0).text(0);
     }
 
     /**
@@ -308,7 +320,9 @@ final class PostgresLog implements ChangeLog {
         if (!PostgresTables.read(queries(), factory.schemas(), rulesByCache, new SetUpProblems())
                 .fingerprint()
                 .equals(catalogFingerprint)) {
-            throw new LogGapException(ClearCause.DDL, "a followed table or the publication was altered");
+            throw new LogGapException(
+                    ClearCause.DDL,
+                    "a followed table, one of its views, policies or types, or the publication was altered");
         }
         GateReply gate = ChangeLogFactory.parseGateRow(queries().queryOne(factory.gateQuery()));
         queries()
@@ -378,7 +392,7 @@ final class PostgresLog implements ChangeLog {
     }
 
     private static SQLException transactionTimeoutError() {
-        return new SQLException(
+        return new OpenTransactionException(
                 "The follower has waited 30 s for a transaction that has written, and is still open or waits for a"
                         + " standby. Look for it in pg_stat_activity and pg_prepared_xacts");
     }

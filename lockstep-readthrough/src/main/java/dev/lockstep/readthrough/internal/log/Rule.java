@@ -1,25 +1,23 @@
 package dev.lockstep.readthrough.internal.log;
 
-import java.util.ArrayList;
 import java.util.List;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Maps the changed rows of a table to the cache keys to invalidate. Written as {@code table(column)} or {@code table(*)}.
+ * Maps the changed rows of a table to cache keys. Written as {@code table(*)}, {@code table(KEY)} or {@code table(PREFIX | KEY)}.
  *
- * @param schema null for the application's default
- * @param column holds the cache key; null if any change of the table clears the cache
+ * @param schema null for the application's default. Like the table, it may be a pattern
+ * @param prefix the format of a tenant's key prefix; null if a row has the same key under every prefix
+ * @param key null if any change of the table clears the cache
  */
 public record Rule(
         @Nullable SqlIdentifier schema,
         SqlIdentifier table,
-        @Nullable SqlIdentifier column) {
-
-    private static final String NAME = "\"(?:[^\"]|\"\")++\"|`(?:[^`]|``)++`|[^\\s\"`.,()*;]++";
-    private static final Pattern RULE = Pattern.compile(
-            "\\s*(?:(%1$s)\\s*\\.\\s*)?(%1$s)\\s*\\(\\s*(?:\\*|(%1$s))\\s*\\)\\s*(?:,\\s*|$)".formatted(NAME));
+        @Nullable KeyFormat prefix,
+        @Nullable KeyFormat key) {
 
     /**
      * Reads a text such as {@code offer(product_id), currency(*)}.
@@ -27,28 +25,44 @@ public record Rule(
      * @throws IllegalArgumentException if it has another form
      */
     public static List<Rule> parse(String text) {
-        List<Rule> rules = new ArrayList<>();
-        Matcher rule = RULE.matcher(text);
-        int position = 0;
-        do {
-            if (!rule.region(position, text.length()).lookingAt()) {
-                throw new IllegalArgumentException("The rule to follow cannot be read at '" + text.substring(position)
-                        + "'. Expected table(column) or table(*), and commas between several. For a key of several"
-                        + " columns, write table(*)");
-            }
-            rules.add(new Rule(
-                    parseOptional(rule.group(1)), SqlIdentifier.parse(rule.group(2)), parseOptional(rule.group(3))));
-            position = rule.end();
-        } while (position < text.length());
-        return List.copyOf(rules);
+        return new RuleParser(text).parse();
     }
 
-    private static @Nullable SqlIdentifier parseOptional(@Nullable String written) {
-        return written == null ? null : SqlIdentifier.parse(written);
+    boolean isPattern() {
+        return table.isPattern() || (schema != null && schema.isPattern());
+    }
+
+    /** Whether this is {@code table(column)} or {@code table(*)}, the forms that every release understands. */
+    boolean isBasic() {
+        return !isPattern() && prefix == null && (key == null || key.isBareColumn());
+    }
+
+    /** The variable parts of the prefix and then of the key: columns and wildcards. */
+    List<SqlIdentifier> variables() {
+        return Stream.of(prefix, key)
+                .filter(Objects::nonNull)
+                .flatMap(format -> format.variables().stream())
+                .toList();
+    }
+
+    public List<SqlIdentifier> columns() {
+        return variables().stream().filter(variable -> !variable.isPattern()).toList();
+    }
+
+    public String qualifiedTable() {
+        return (schema == null ? "" : schema + ".") + table;
+    }
+
+    /** A text that is equal for rules that differ only in the case of names. */
+    public String normalized() {
+        String lowerCase = toString().toLowerCase(Locale.ROOT);
+        return key == null || isBasic()
+                ? lowerCase
+                : lowerCase + key.literals() + (prefix == null ? "" : prefix.literals());
     }
 
     @Override
     public String toString() {
-        return (schema == null ? "" : schema + ".") + table + "(" + (column == null ? "*" : column) + ")";
+        return qualifiedTable() + "(" + (prefix == null ? "" : prefix + " | ") + (key == null ? "*" : key) + ")";
     }
 }

@@ -16,8 +16,12 @@ final class SetUpProblems {
     private final Set<String> fixStatements = new LinkedHashSet<>();
     private final Set<String> publishStatements = new LinkedHashSet<>();
 
+    private final Set<String> warnings = new LinkedHashSet<>();
+    private boolean preventsStart;
+
     /** @param sql the statements that fix the problem, in order */
     void add(String message, String... sql) {
+        preventsStart = true;
         messages.add(message);
         fixStatements.addAll(List.of(sql));
     }
@@ -32,7 +36,23 @@ final class SetUpProblems {
         publishStatements.add("alter publication lockstep add table " + table);
     }
 
+    /** Notes a set-up that works, but costs hits. */
+    void warn(Rule rule, String clause) {
+        warnings.add("The rule " + rule + " " + clause);
+    }
+
+    Set<String> warnings() {
+        return warnings;
+    }
+
     void addAll(SetUpProblems other) {
+        preventsStart |= other.preventsStart;
+        addTolerated(other);
+    }
+
+    /** Adds problems with which an application still starts. */
+    void addTolerated(SetUpProblems other) {
+        warnings.addAll(other.warnings);
         messages.addAll(other.messages);
         fixStatements.addAll(other.fixStatements);
         publishStatements.addAll(other.publishStatements);
@@ -42,8 +62,8 @@ final class SetUpProblems {
         return messages.isEmpty();
     }
 
-    void requireNone() throws WrongSetUpException {
-        if (!isEmpty()) {
+    void throwIfFatal() throws WrongSetUpException {
+        if (preventsStart) {
             throw new WrongSetUpException(toString());
         }
     }

@@ -3,10 +3,14 @@ package dev.lockstep.readthrough.internal.log;
 import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** The name of a schema, a table or a column, as the user has written it. */
 public record SqlIdentifier(String text, boolean quoted) {
+
+    /** In a key, stands for the part of a table's or schema's name that the rule's pattern has matched. */
+    static final SqlIdentifier WILDCARD = new SqlIdentifier("*", false);
 
     /** Reads a name that may have the quotes of either database. */
     static SqlIdentifier parse(String written) {
@@ -14,6 +18,21 @@ public record SqlIdentifier(String text, boolean quoted) {
         return quote.equals("\"") || quote.equals("`")
                 ? new SqlIdentifier(written.substring(1, written.length() - 1).replace(quote + quote, quote), true)
                 : new SqlIdentifier(written, false);
+    }
+
+    boolean isPattern() {
+        return !quoted && text.contains("*");
+    }
+
+    /** Matches names in any case. Group 1 is the text at the first asterisk. */
+    Pattern toRegex() {
+        String literal = Pattern.quote(text);
+        return Pattern.compile("(?isu)" + (isPattern() ? literal.replace("*", "\\E(.*)\\Q") : literal));
+    }
+
+    /** A pattern for LIKE that matches at least the same names. */
+    String toLike() {
+        return text.replace('*', '%').replace('\\', '_');
     }
 
     /** Folds an unquoted name to lower case, as PostgreSQL does. */

@@ -2,6 +2,7 @@ package dev.lockstep.readthrough.internal.log;
 
 import java.util.Collection;
 import java.util.Locale;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Classifies an SQL statement in the binlog by its effect on the followed tables, those that caches depend on. */
@@ -15,29 +16,33 @@ enum StatementEffect {
     static final Pattern MATCH_NOTHING = Pattern.compile("(?!)");
 
     private static final int MAX_PREFIX_CHARS = 2_000;
-    private static final String COMMENTS = "(?:\\s|/\\*(?!M?!).*?\\*/|/\\*M?!\\d*)*+";
+    private static final Pattern COMMENTS =
+            Pattern.compile("(?s)(?:\\s|(?:--|#)[^\\n]*|/\\*(?!M?!).*?\\*/|/\\*M?!\\d*)*+");
 
     /** Amazon RDS writes its own tables by statements. */
     private static final Pattern NO_CHANGE = Pattern.compile(
-            "(?is)(begin|commit|rollback|savepoint|xa (start|end|rollback)|# dummy|grant|revoke|flush|analyze|optimize|create table"
+            "(?is)(begin|commit|rollback|savepoint|xa (start|end|rollback)|grant|revoke|flush|analyze|optimize|create table"
                     + "|(insert into|delete from|update) mysql\\.rds_\\w+)\\b");
 
     private static final Pattern DDL = Pattern.compile("(?is)(create|alter|drop|rename|truncate)\\b");
     private static final Pattern SCHEMA_DDL =
             Pattern.compile("(?is)(drop|create\\s+or\\s+replace)\\b.*\\b(database|schema)\\b");
-    private static final Pattern PLAIN_NAME = Pattern.compile("[A-Za-z0-9_]+");
+    private static final Pattern VIEW_DDL = Pattern.compile(
+            "(?is)rename\\s+tables?\\b|(create\\s+or\\s+replace|alter|drop)\\s+(?!table\\b)[^(]*\\bview\\b");
 
-    /** Matches these names as whole words. If one has special characters, which SQL can spell in several ways, it matches everything. */
+    private static final Pattern PLAIN_NAME = Pattern.compile("[A-Za-z0-9_*]+");
+
+    /** Matches these names or patterns as whole words. If one has special characters, which SQL can spell in several ways, it matches everything. */
     static Pattern namePattern(Collection<String> tables) {
         return Pattern.compile(
                 tables.stream().allMatch(PLAIN_NAME.asMatchPredicate())
-                        ? "(?i)(?<![A-Za-z_])(" + String.join("|", tables) + ")\\b"
+                        ? "(?i)(?<![A-Za-z_])(" + String.join("|", tables).replace("*", "\\S{0,64}") + ")\\b"
                         : "");
     }
 
     static StatementEffect of(String sql, Pattern followedTables) {
         String prefix = prefixAfterComments(sql);
-        if (NO_CHANGE.matcher(prefix).lookingAt()) {
+        if (prefix.isEmpty() || NO_CHANGE.matcher(prefix).lookingAt()) {
             return HARMLESS;
         }
         if (prefix.matches("(?is)(insert|update|delete|replace|xa commit)\\b.*")) {
@@ -50,7 +55,14 @@ enum StatementEffect {
     }
 
     private static String prefixAfterComments(String sql) {
-        return sql.substring(0, Math.min(sql.length(), MAX_PREFIX_CHARS)).replaceFirst("(?s)^" + COMMENTS, "");
+        Matcher comments = COMMENTS.matcher(sql);
+        int start = comments.lookingAt() ? comments.end() : 0;
+        return sql.substring(start, Math.min(sql.length(), start + MAX_PREFIX_CHARS));
+    }
+
+    /** A view may read a followed table through another view, without naming it. */
+    static boolean mayReplaceView(String sql) {
+        return VIEW_DDL.matcher(prefixAfterComments(sql)).lookingAt();
     }
 
     /** The only part that is shown to the user, since the rest may contain data. */

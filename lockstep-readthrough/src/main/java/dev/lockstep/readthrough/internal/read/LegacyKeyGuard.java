@@ -74,14 +74,9 @@ public final class LegacyKeyGuard {
 
     /** Sets the claim, unless the key holds the guard or another claim. Returns what is there afterwards. */
     private CompletionStage<EntryReply> claimGuardKey(String guardKey, String claim, String epochId) {
-        return entries.getOrClaim(guardKey, claim, spec.claimTtlMillis()).thenCompose(reply -> {
+        return entries.getOrCreate(guardKey, claim, spec.claimTtlMillis()).thenCompose(reply -> {
             String current = reply.text();
-            // getOrClaim() returns the previous value. Null means that the claim was set, unless the command failed.
-            if (current == null) {
-                return completed(
-                        reply.replicationId().isEmpty() ? reply : new EntryReply(claim, reply.replicationId()));
-            }
-            return current.equals(GUARD_VALUE) || EntryFormat.isClaim(current, epochId)
+            return current == null || current.equals(GUARD_VALUE) || EntryFormat.isClaim(current, epochId)
                     ? completed(reply)
                     : entries.compareAndSet(guardKey, current, claim, spec.claimTtlMillis());
         });

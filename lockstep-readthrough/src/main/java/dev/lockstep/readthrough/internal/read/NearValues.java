@@ -13,6 +13,7 @@ import dev.lockstep.readthrough.internal.protocol.GateState;
 import dev.lockstep.readthrough.internal.protocol.OpenGate;
 import dev.lockstep.readthrough.internal.protocol.ReadState;
 import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.ParentToken;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
 import dev.lockstep.readthrough.internal.support.CacheConfig;
 import java.util.Collection;
@@ -127,14 +128,14 @@ public final class NearValues<K, V> implements AutoCloseable {
         // The stored fingerprint ends with the token of each parent namespace. append() returns null if a token is
         // missing or invalid.
         String fingerprint = keyText.fingerprint();
-        for (Keyspace parent : keyspace.parents()) {
-            RedisKey parentGenerationKey = parent.generationKeyForChildren();
+        for (ParentToken parent : keyspace.parentTokens()) {
+            RedisKey parentGenerationKey = parent.key();
             fingerprint = ParentGenerations.append(
                     fingerprint,
                     ParentGenerations.validGeneration(
                             toReply(nearCache.kept(parentGenerationKey.key())),
                             state.epochAt(parentGenerationKey.slot()),
-                            parent.generationPolicy()));
+                            parent.policy()));
         }
         if (fingerprint == null) {
             return null;
@@ -147,7 +148,7 @@ public final class NearValues<K, V> implements AutoCloseable {
         }
         if (hit != null) {
             hits.increment();
-            refreshes.onHit(key, entry.refreshAtMillis);
+            refreshes.onHit(keyspace, key, entry.refreshAtMillis);
         }
         return hit;
     }
@@ -169,9 +170,12 @@ public final class NearValues<K, V> implements AutoCloseable {
 
     /** Returns the values in the order of the keys, omitting keys that have no value. Passes near-cache misses to {@code fetchMissing}. */
     public Map<K, V> getAll(
-            Keyspace keyspace, Collection<? extends K> keys, Function<Collection<K>, Map<K, V>> fetchMissing) {
+            Function<K, Keyspace> keyspaces,
+            Collection<? extends K> keys,
+            Function<Collection<K>, Map<K, V>> fetchMissing) {
         Map<K, Optional<LookupResult<V>>> hitsByKey = new LinkedHashMap<>();
-        keys.forEach(key -> hitsByKey.computeIfAbsent(key, any -> Optional.ofNullable(find(keyspace, key))));
+        keys.forEach(key ->
+                hitsByKey.computeIfAbsent(key, any -> Optional.ofNullable(find(keyspaces.apply(key), key))));
         List<K> missing = hitsByKey.entrySet().stream()
                 .filter(entry -> entry.getValue().isEmpty())
                 .map(Map.Entry::getKey)
@@ -193,9 +197,8 @@ public final class NearValues<K, V> implements AutoCloseable {
         RedisKey redisKey = keyspace.valueKey(text);
         nearCache.getAsync(redisKey.key());
         nearCache.getAsync(keyspace.generationKeyFor(redisKey).key());
-        keyspace.parents()
-                .forEach(parent ->
-                        nearCache.getAsync(parent.generationKeyForChildren().key()));
+        keyspace.parentTokens()
+                .forEach(parent -> nearCache.getAsync(parent.key().key()));
         String guardKey = legacyGuard.guardKeyFor(keyspace, key, text);
         if (guardKey != null) {
             nearCache.getAsync(guardKey);

@@ -9,6 +9,7 @@ import dev.lockstep.readthrough.internal.protocol.GateState;
 import dev.lockstep.readthrough.internal.protocol.GateState.SlotEpoch;
 import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
 import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.ParentToken;
 import dev.lockstep.readthrough.internal.redis.RecentGenerations;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
@@ -50,7 +51,7 @@ final class ParentGenerations {
     /** The parents' part of a value's fingerprint; null if a token is unavailable. Creates missing tokens. */
     CompletableFuture<@Nullable String> fingerprintOf(Keyspace keyspace) {
         CompletableFuture<@Nullable String> fingerprint = NO_PARENTS;
-        for (Keyspace parent : keyspace.parents()) {
+        for (ParentToken parent : keyspace.parentTokens()) {
             fingerprint = fingerprint.thenCombine(currentGeneration(parent), ParentGenerations::append);
         }
         return fingerprint;
@@ -64,9 +65,9 @@ final class ParentGenerations {
      * Returns a parent's token from memory or from Redis, and creates it if there is no valid one. Completes with null if Redis cannot be
      * used.
      */
-    private CompletionStage<@Nullable String> currentGeneration(Keyspace parent) {
-        RedisKey generationKey = parent.generationKeyForChildren();
-        GenerationPolicy policy = parent.generationPolicy();
+    private CompletionStage<@Nullable String> currentGeneration(ParentToken parent) {
+        RedisKey generationKey = parent.key();
+        GenerationPolicy policy = parent.policy();
         // The gate, a database row, gives the slot's epoch: the replication ID and epoch ID that valid entries must
         // have. Without a gate state the slot counts as closed, which means that Redis is bypassed.
         GateState state = gate.currentState();
@@ -77,20 +78,23 @@ final class ParentGenerations {
             return CompletableFuture.completedFuture(generation);
         }
         long sentAtNanos = timeAndRandom.nanoClock().getAsLong();
-        return entries.get(generationKey.key())
+        String text = EntryFormat.encodeGeneration(
+                epoch.epochId(), policy.readerToken(timeAndRandom.uniqueIds().get()));
+        return (parent.isPerRow()
+                        ? entries.getOrCreate(generationKey.key(), text, policy.ttlMillis())
+                        : entries.get(generationKey.key()))
                 .thenCompose(reply -> {
                     if (!epoch.hasReplicationId(reply.replicationId())
                             || validGeneration(reply, epoch, policy) != null) {
                         return CompletableFuture.completedFuture(reply);
                     }
-                    String text = EntryFormat.encodeGeneration(
-                            epoch.epochId(),
-                            policy.readerToken(timeAndRandom.uniqueIds().get()));
                     return entries.compareAndSet(generationKey.key(), reply.text(), text, policy.ttlMillis());
                 })
                 .thenApply(reply -> {
                     unresponsiveShards.recordReply(epoch, reply, sentAtNanos);
-                    recentGenerations.put(generationKey.key(), reply, sentAtNanos);
+                    if (!parent.isPerRow()) {
+                        recentGenerations.put(generationKey.key(), reply, sentAtNanos);
+                    }
                     return validGeneration(reply, epoch, policy);
                 });
     }

@@ -1,6 +1,5 @@
 package dev.lockstep.readthrough.internal.read;
 
-import dev.lockstep.readthrough.internal.follow.FollowedCache;
 import dev.lockstep.readthrough.internal.format.KeyText;
 import dev.lockstep.readthrough.internal.format.Payload;
 import dev.lockstep.readthrough.internal.jdbc.WriterLocks;
@@ -29,6 +28,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -64,7 +64,7 @@ public final class ReadExecutor<K, V> {
     }
 
     private final CacheConfig<V> spec;
-    private final @Nullable FollowedCache followedCache;
+
     private final Gate gate;
     private final RedisEntries entries;
     private final UnresponsiveShards unresponsiveShards;
@@ -146,10 +146,7 @@ public final class ReadExecutor<K, V> {
         }
 
         private ReadState initialState() {
-            // If the database's change log invalidates this cache, skip keys that it never names, such as 017.
-            boolean canBeInvalidated =
-                    followedCache == null || !keyspace.keysInLog() || followedCache.canInvalidate(key, keyText.name());
-            GateState gateState = !canBeInvalidated || costMonitor.isBypassed(valueKey) ? null : gate.currentState();
+            GateState gateState = costMonitor.isBypassed(valueKey) ? null : gate.currentState();
             if (gateState != null && keyText.isNormalized() && !gateState.allowsNormalizedKeys()) {
                 warnings.warnOnce(
                         "Keys of the cache {} with sets, maps or decimals bypass it, since processes of"
@@ -234,7 +231,7 @@ public final class ReadExecutor<K, V> {
         }
 
         String fingerprint() {
-            return keyspace.parents().isEmpty()
+            return keyspace.parentTokens().isEmpty()
                     ? keyText.fingerprint()
                     : keyText.fingerprint() + parentFingerprint.join();
         }
@@ -291,6 +288,7 @@ public final class ReadExecutor<K, V> {
                 state = state.afterLoad(expiring.payload());
                 if (expiring.ttlMillis() > 0) {
                     legacyGuard.extendTtl(guardKey, expiring.ttlMillis());
+                    entries.extendRowTokens(keyspace, expiring.ttlMillis());
                     // Stores nothing if a writer has deleted the claim during the load.
                     entries.compareAndSet(valueKey.key(), state.expectedEntry(), state.newEntry(), expiring.ttlMillis())
                             .thenAccept(reply -> {
@@ -376,11 +374,9 @@ public final class ReadExecutor<K, V> {
         }
     }
 
-    /** @param followedCache null unless the cache follows the database's log */
     public ReadExecutor(
             Keyspace keyspace,
             CacheConfig<V> spec,
-            @Nullable FollowedCache followedCache,
             Gate gate,
             RedisEntries entries,
             LoadExecutor<K, V> loads,
@@ -388,7 +384,7 @@ public final class ReadExecutor<K, V> {
             Warnings warnings,
             HitListener<K> hitListener) {
         this.spec = spec;
-        this.followedCache = followedCache;
+
         this.gate = gate;
         this.entries = entries;
         this.loads = loads;
@@ -401,10 +397,6 @@ public final class ReadExecutor<K, V> {
         unresponsiveShards = new UnresponsiveShards(timeAndRandom.nanoClock());
         recentGenerations = new RecentGenerations(timeAndRandom.nanoClock());
         parentGenerations = new ParentGenerations(gate, entries, recentGenerations, unresponsiveShards, timeAndRandom);
-    }
-
-    public @Nullable FollowedCache followedCache() {
-        return followedCache;
     }
 
     public @Nullable V get(Keyspace keyspace, K key) {
@@ -422,9 +414,9 @@ public final class ReadExecutor<K, V> {
     }
 
     /** Returns the values in the order of the keys, omitting keys that have no value. */
-    public Map<K, V> getAll(Keyspace keyspace, Collection<? extends K> keys) {
+    public Map<K, V> getAll(Function<K, Keyspace> keyspaces, Collection<? extends K> keys) {
         List<Read> reads = new ArrayList<>();
-        new LinkedHashSet<>(keys).forEach(key -> reads.add(new Read(keyspace, key)));
+        new LinkedHashSet<>(keys).forEach(key -> reads.add(new Read(keyspaces.apply(key), key)));
         runToCompletion(reads);
         Map<K, V> values = new LinkedHashMap<>();
         for (Read read : reads) {

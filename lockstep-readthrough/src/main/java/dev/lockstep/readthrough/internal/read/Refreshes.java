@@ -41,7 +41,6 @@ public final class Refreshes<K, V> {
 
     private static final int MAX_QUEUED = 1_000;
 
-    private final Keyspace keyspace;
     private final CacheConfig<V> spec;
     private final Gate gate;
     private final RedisEntries entries;
@@ -53,14 +52,13 @@ public final class Refreshes<K, V> {
     public final LongAdder refreshCount = new LongAdder();
 
     public Refreshes(
-            Keyspace keyspace,
             CacheConfig<V> spec,
             Gate gate,
             RedisEntries entries,
             LoadExecutor<K, V> loads,
             TimeAndRandom timeAndRandom,
             Executor executor) {
-        this.keyspace = keyspace;
+
         this.spec = spec;
         this.gate = gate;
         this.entries = entries;
@@ -83,14 +81,14 @@ public final class Refreshes<K, V> {
     }
 
     /** Starts a refresh after a hit, if the value is due. Does not wait. */
-    public void onHit(K key, long refreshAtMillis) {
+    public void onHit(Keyspace keyspace, K key, long refreshAtMillis) {
         if (refreshAtMillis > nowMillis() || spec.refreshAheadMillis() == 0 || !refreshingKeys.add(key)) {
             return;
         }
         try {
             executor.execute(() -> {
                 try {
-                    refresh(key);
+                    refresh(keyspace, key);
                 } catch (RuntimeException e) {
                     log.debug("A value of {} was not refreshed", keyspace, e); // a later miss reports it
                 } finally {
@@ -102,13 +100,13 @@ public final class Refreshes<K, V> {
         }
     }
 
-    private void refresh(K key) {
-        KeyText text = KeyText.of(key);
+    private void refresh(Keyspace keyspace, K key) {
+        KeyText text = keyspace.textOf(key);
         RedisKey valueKey = keyspace.valueKey(text);
         RedisKey generationKey = keyspace.generationKeyFor(valueKey);
         // ReadState is the state machine of a read. It supplies the expected and the new entry for each
         // compare-and-set.
-        ReadState readState = markForRefresh(valueKey, generationKey);
+        ReadState readState = markForRefresh(keyspace, valueKey, generationKey);
         if (readState == null || readState.nextStep() != ReadState.Step.LOAD) {
             return;
         }
@@ -119,15 +117,16 @@ public final class Refreshes<K, V> {
             return;
         }
         V value = Payload.decode(loaded.payload(), spec.codec());
-        // Add the fingerprint (a hash of the key's structure and the value's classes), and choose the TTL. A TTL of 0
-        // means not to cache.
-        ExpiringPayload expiring = ExpiringPayload.of(
-                Payload.withFingerprint(loaded.payload(), text.fingerprint(), value), spec, timeAndRandom);
+        // The parent tokens stay those from before the load, so that their deletion invalidates the new value too.
+        String fingerprint = text.fingerprint() + Payload.parentTokensIn(String.valueOf(readState.payload()));
+        ExpiringPayload expiring =
+                ExpiringPayload.of(Payload.withFingerprint(loaded.payload(), fingerprint, value), spec, timeAndRandom);
         readState = readState.afterLoad(expiring.payload());
         if (expiring.ttlMillis() > 0) {
             // Some values are usable only while a second key exists, which detects deletions by Lockstep's first
             // release. Give it the same TTL.
             legacyGuard.extendTtl(legacyGuard.guardKeyFor(keyspace, key, text), expiring.ttlMillis());
+            entries.extendRowTokens(keyspace, expiring.ttlMillis());
             entries.compareAndSet(valueKey.key(), readState.expectedEntry(), readState.newEntry(), expiring.ttlMillis())
                     .toCompletableFuture()
                     .join();
@@ -144,7 +143,7 @@ public final class Refreshes<K, V> {
      * <p>The value must still be valid: it must match the gate (a database row that changes with each Redis failover) and the token at the
      * generation key (which is deleted to clear the cache).
      */
-    private @Nullable ReadState markForRefresh(RedisKey valueKey, RedisKey generationKey) {
+    private @Nullable ReadState markForRefresh(Keyspace keyspace, RedisKey valueKey, RedisKey generationKey) {
         GateState gateState = gate.currentState();
         if (gateState == null) {
             return null;

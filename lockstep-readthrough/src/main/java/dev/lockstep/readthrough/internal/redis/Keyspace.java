@@ -36,8 +36,8 @@ public final class Keyspace {
     private final String variantFingerprint;
     /** Clearing one of these namespaces clears this one too. */
     private final List<Keyspace> parents;
-    /** Whether keys equal column values in the database's change log, so that the process that reads the log can delete them. */
-    private final boolean keysInLog;
+    /** The tokens of the parents, and those by which a log follower invalidates the values. */
+    private final List<ParentToken> parentTokens;
 
     /** Overrides the cache's codec, unless null. */
     private final @Nullable ValueCodec<?> codec;
@@ -50,7 +50,7 @@ public final class Keyspace {
     }
 
     public Keyspace(String cacheName, String namespace, GenerationPolicy generationPolicy) {
-        this(cacheName, namespace, generationPolicy, "", List.of(), true, null);
+        this(cacheName, namespace, generationPolicy, "", List.of(), List.of(), null);
     }
 
     private Keyspace(
@@ -59,7 +59,7 @@ public final class Keyspace {
             GenerationPolicy generationPolicy,
             String variantFingerprint,
             List<Keyspace> parents,
-            boolean keysInLog,
+            List<ParentToken> parentTokens,
             @Nullable ValueCodec<?> codec) {
         this.codec = codec;
         this.cacheName = cacheName;
@@ -67,34 +67,47 @@ public final class Keyspace {
         this.generationPolicy = generationPolicy;
         this.variantFingerprint = variantFingerprint;
         this.parents = parents;
-        this.keysInLog = keysInLog;
+        this.parentTokens = parentTokens;
     }
 
     /** The keyspace of another namespace of this cache. It uses {@code otherPolicy} unless the namespaces have the same name. */
     public Keyspace forNamespace(Namespace other, GenerationPolicy otherPolicy) {
         boolean sameName = other.name().equals(namespace);
-        if (sameName && other.variant().isEmpty() && other.parents().isEmpty() && other.keysInLog()) {
+        if (sameName && other.variant().isEmpty() && other.parents().isEmpty()) {
             return this;
         }
         List<Keyspace> otherParents = new ArrayList<>();
         other.parents().forEach(parent -> otherParents.add(forNamespace(Namespace.of(parent), otherPolicy)));
-        // The change log cannot invalidate these keys, so their values must expire instead. The log's reader keeps
-        // extending the TTL of the cache's own tokens. So add a synthetic parent, whose token nobody extends.
-        if (!other.keysInLog()) {
-            otherParents.add(forNamespace(Namespace.of(other.name() + ":~unlogged"), otherPolicy));
-        }
         return new Keyspace(
                 cacheName,
                 other.name(),
                 sameName ? generationPolicy : otherPolicy,
                 other.variant().isEmpty() ? "" : Digest.of(other.variant()),
                 otherParents,
-                other.keysInLog(),
+                tokensOf(otherParents, otherPolicy),
                 codec);
     }
 
+    /**
+     * The same keys, for values that also depend on the tokens of a log follower.
+     *
+     * @param policy replaces that of this namespace and of its parents
+     */
+    public Keyspace withFollowerTokens(List<ParentToken> tokens, GenerationPolicy policy) {
+        List<ParentToken> allTokens = tokensOf(parents, policy);
+        allTokens.addAll(tokens);
+        // Readers without parents ignore the tokens in a value, so another variant hides these values from them.
+        return new Keyspace(cacheName, namespace, policy, variantFingerprint + "F", parents, allTokens, codec);
+    }
+
+    private static List<ParentToken> tokensOf(List<Keyspace> parents, GenerationPolicy policy) {
+        List<ParentToken> tokens = new ArrayList<>();
+        parents.forEach(parent -> tokens.add(new ParentToken(parent.generationKeyForChildren(), policy, false)));
+        return tokens;
+    }
+
     public Keyspace withCodec(ValueCodec<?> other) {
-        return new Keyspace(cacheName, namespace, generationPolicy, variantFingerprint, parents, keysInLog, other);
+        return new Keyspace(cacheName, namespace, generationPolicy, variantFingerprint, parents, parentTokens, other);
     }
 
     /** The format of the values under these keys. */
@@ -173,8 +186,8 @@ public final class Keyspace {
         return namespace;
     }
 
-    public boolean keysInLog() {
-        return keysInLog;
+    public List<ParentToken> parentTokens() {
+        return parentTokens;
     }
 
     public List<Keyspace> parents() {

@@ -63,6 +63,9 @@ public final class RedisEntries {
     private static final String COMPARE_AND_DELETE_SCRIPT =
             "if redis.pcall('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0";
 
+    private static final String EXTEND_TTL_SCRIPT = "local there = redis.call('GET', KEYS[1])"
+            + " if there and redis.call('PTTL', KEYS[1]) < tonumber(ARGV[1]) then redis.call('SET', KEYS[1], there, 'PX', ARGV[1]) end return 0";
+
     private static final Logger log = LoggerFactory.getLogger(RedisEntries.class);
 
     private static final Set<String> PERSISTENT_ERROR_CODES = Set.of("NOPERM", "OOM", "MISCONF", "NOREPLICAS");
@@ -115,17 +118,37 @@ public final class RedisEntries {
                 .thenCompose(stage -> stage);
     }
 
+    /** Sets a key if it is missing. Returns the entry that is there afterwards. */
+    public CompletionStage<EntryReply> getOrCreate(String key, String text, long ttlMillis) {
+        return getOrClaim(key, text, ttlMillis)
+                .thenApply(
+                        reply -> reply.text() == null && !reply.replicationId().isEmpty()
+                                ? new EntryReply(text, reply.replicationId())
+                                : reply);
+    }
+
+    /** Makes the row tokens of a value that is being stored live at least as long as it does. */
+    public void extendRowTokens(Keyspace keyspace, long ttlMillis) {
+        for (ParentToken token : keyspace.parentTokens()) {
+            if (token.isPerRow()) {
+                eval(new IntegerOutput<>(CODEC), EXTEND_TTL_SCRIPT, token.key().key(), List.of("" + ttlMillis));
+            }
+        }
+    }
+
     /**
      * Falls back to a plain read if the server rejects writes, for example when it is full: it then rejects the claim even if the key has a
-     * value. Cached values start with {@code V}.
+     * value. Cached values start with {@code V}, and tokens with {@code N}.
      */
     private CompletionStage<EntryReply> orStoredValue(
             String key, @Nullable Testimony<String> reply, @Nullable Throwable failure) {
         EntryReply entryReply = toEntryReply(reply, failure);
         if (failure instanceof RedisCommandExecutionException
                 && String.valueOf(failure.getMessage()).matches("(?s)(OOM|MISCONF|NOREPLICAS) .*")) {
-            return get(key).thenApply(
-                            stored -> stored.text() != null && stored.text().startsWith("V") ? stored : entryReply);
+            return get(key).thenApply(stored -> stored.text() != null
+                            && (stored.text().startsWith("V") || stored.text().startsWith("N"))
+                    ? stored
+                    : entryReply);
         }
         return CompletableFuture.completedFuture(entryReply);
     }

@@ -12,17 +12,32 @@ import org.junit.jupiter.params.provider.ValueSource;
 class RuleTest {
 
     @ParameterizedTest
-    @CsvSource(delimiter = '|', quoteCharacter = '~', textBlock = """
-            product(id)                          | [product(id)]
-            ~ offer ( product_id ) ,currency(*),~ | [offer(product_id), currency(*)]
-            shop . `a``b`("x,y")                 | [shop."a`b"("x,y")]
+    @CsvSource(delimiter = '=', quoteCharacter = '~', textBlock = """
+            product(id)                          = [product(id)]
+            ~ offer ( product_id ) ,currency(*),~ = [offer(product_id), currency(*)]
+            shop . `a``b`("x,y")                 = [shop."a`b"("x,y")]
+            stock(shop_id,sku)                   = [stock(shop_id, sku)]
+            t('it''s, ('+a+'' + ')'), u(a+b)     = [t('it''s, (' + a + ')'), u(a+b)]
+            s_*.t(*+':t::'|a,b)                  = [s_*.t(* + ':t' | a, b)]
             """)
     void readsRulesHoweverTheyAreSpaced(String text, String read) {
         assertThat(Rule.parse(text)).hasToString(read);
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "product", "product()", "product(a, b)", "a(id) b(id)", "a.b.c(id)", "\"open(id)"})
+    @ValueSource(
+            strings = {
+                "",
+                "product",
+                "product()",
+                "product(a,)",
+                "t('a' + b, c)",
+                "t(a + 'b)",
+                "t(a | b | c)",
+                "a(id) b(id)",
+                "a.b.c(id)",
+                "\"open(id)"
+            })
     void refusesAnyOtherForm(String text) {
         assertThatThrownBy(() -> Rule.parse(text)).hasMessageContaining("Expected table(column) or table(*)");
     }

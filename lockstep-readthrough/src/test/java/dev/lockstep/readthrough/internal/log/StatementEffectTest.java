@@ -3,6 +3,7 @@ package dev.lockstep.readthrough.internal.log;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -34,5 +35,17 @@ class StatementEffectTest {
     void anyDdlMayNameATableThatHasSeveralSpellings() {
         assertThat(StatementEffect.of("drop table ??", StatementEffect.namePattern(List.of("商品"))))
                 .isEqualTo(StatementEffect.CHANGES_TABLE);
+    }
+
+    @Test
+    void skipsCommentsOfEveryKindAndLength() {
+        for (String comment :
+                List.of("-- v2\n", "# v2\n", "/* " + "x".repeat(50_000) + " */", "-- v2\n".repeat(10_000))) {
+            Pattern product = StatementEffect.namePattern(List.of("product"));
+            assertThat(StatementEffect.of(comment + "create table other (id int)", product))
+                    .isEqualTo(StatementEffect.HARMLESS);
+            assertThat(StatementEffect.of(comment + "update other set x = 1", product))
+                    .isEqualTo(StatementEffect.CHANGES_ROWS);
+        }
     }
 }

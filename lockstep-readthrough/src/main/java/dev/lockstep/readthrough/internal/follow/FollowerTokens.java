@@ -1,0 +1,200 @@
+package dev.lockstep.readthrough.internal.follow;
+
+import dev.lockstep.readthrough.FollowRule;
+import dev.lockstep.readthrough.internal.format.Digest;
+import dev.lockstep.readthrough.internal.log.KeyCatalog;
+import dev.lockstep.readthrough.internal.log.KeyKind;
+import dev.lockstep.readthrough.internal.log.RowNamer;
+import dev.lockstep.readthrough.internal.log.Rule;
+import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
+import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.ParentToken;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
+import dev.lockstep.readthrough.internal.support.CacheConfig;
+import dev.lockstep.readthrough.internal.support.Warnings;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The tokens in Redis by which a log follower invalidates the entries of one cache. Thread-safe; valid for one set of rules and column kinds.
+ *
+ * <p>For each changed row, a follower deletes the entry under the row's canonical key, a <em>row token</em> and a <em>table token</em>.
+ * An entry under another spelling or prefix carries the row token. An entry whose rows are unknown carries the table token.
+ *
+ * <p>Entries also carry the <em>proof token</em>, which expires within the staleness bound unless a follower extends it. Its key has a hash
+ * of the rules and column kinds, so only a follower that computes the same names extends it.
+ *
+ * <p>A <em>basic</em> cache has only rules that the followers of every release understand. There, an entry under a canonical key carries
+ * none of these tokens, and the generation tokens of the default namespace serve as its proof.
+ */
+public final class FollowerTokens {
+    private static final Logger log = LoggerFactory.getLogger("dev.lockstep.readthrough.CachedDatabase");
+
+    /** A key that may mean more rows depends on the whole table. */
+    private static final int MAX_ROW_TOKENS = 4;
+
+    private record KeyRule(String text, RowNamer namer) {}
+
+    private record Table(ParentToken token, List<KeyRule> rules) {}
+
+    private final Keyspace root;
+    private final String keyPrefix;
+    private final String encodedCatalog;
+    private final boolean isBasic;
+    private final GenerationPolicy longLived;
+    private final GenerationPolicy rowPolicy;
+    private final ParentToken proof;
+
+    /**
+     * A token that no follower extends, for namespaces other than the default: a tenant may have tables of the same name in its own schema. Null
+     * if the rules say which tables tenants read.
+     */
+    private final @Nullable ParentToken unproven;
+
+    private final Map<String, Table> tablesByName = new LinkedHashMap<>();
+
+    private final Warnings warnings = new Warnings();
+    private volatile boolean hasLoggedUnnamedKey;
+
+    FollowerTokens(Keyspace root, CacheConfig<?> config, String configDigest, List<Rule> rules, KeyCatalog catalog) {
+        List<List<KeyKind>> kinds = catalog.kindsByRule();
+        this.root = root;
+        keyPrefix = "lockstep:cache:" + root.namespace();
+        encodedCatalog = catalog.encode();
+        isBasic = IntStream.range(0, rules.size()).allMatch(i -> RowNamer.isBasic(rules.get(i), kinds.get(i)));
+        longLived = GenerationPolicy.forExpiry(config.expiryMillis());
+        rowPolicy = new GenerationPolicy("", config.maxLoadMillis());
+        proof = new ParentToken(
+                RedisKey.of(keyPrefix + ":~proof:" + Digest.of(configDigest + kinds)), root.generationPolicy(), false);
+        boolean coversTenants = rules.stream().allMatch(rule -> rule.key() == null || rule.schema() != null)
+                || rules.stream().anyMatch(rule -> rule.prefix() != null && rule.schema() == null);
+        unproven = coversTenants
+                ? null
+                : new ParentToken(RedisKey.of(keyPrefix + ":~unproven"), root.generationPolicy(), false);
+        for (int i = 0; i < rules.size(); i++) {
+            Rule rule = rules.get(i);
+            if (rule.key() != null) {
+                tablesByName
+                        .computeIfAbsent(
+                                rule.qualifiedTable(),
+                                name -> new Table(new ParentToken(tableKey(name), longLived, false), new ArrayList<>()))
+                        .rules
+                        .add(new KeyRule(rule.toString(), new RowNamer(rule, kinds.get(i), catalog.tenants())));
+            }
+        }
+    }
+
+    String encodedCatalog() {
+        return encodedCatalog;
+    }
+
+    /** The keys that a follower extends with each heartbeat, and deletes to clear the cache. */
+    List<RedisKey> proofKeys() {
+        List<RedisKey> keys = new ArrayList<>(isBasic ? root.generationKeys() : List.of());
+        keys.add(proof.key());
+        return keys;
+    }
+
+    RedisKey tableKey(String ruleTable) {
+        return RedisKey.of(keyPrefix + ":~table:" + ruleTable.toLowerCase(Locale.ROOT));
+    }
+
+    /** The hash tag puts the token into the slot of the row's own entry, so that one command deletes both. */
+    RedisKey rowKey(String rowName) {
+        return RedisKey.of(keyPrefix + ":~row:{" + root.namespace() + ":" + rowName + "}");
+    }
+
+    /**
+     * Returns the keyspace in which a follower invalidates this key.
+     *
+     * @param columnValues the key as the rules see it
+     * @param applicableRules null for all
+     */
+    public Keyspace keyspaceFor(
+            Keyspace keyspace,
+            Object key,
+            String prefix,
+            Object columnValues,
+            @Nullable List<FollowRule> applicableRules) {
+        boolean inDefaultNamespace = keyspace.namespace().equals(root.namespace());
+        List<ParentToken> tokens = new ArrayList<>(0);
+        for (Table table : tablesByName.values()) {
+            List<String> rowNames = rowNames(table, prefix, columnValues, applicableRules);
+            if (rowNames.isEmpty()) {
+                tokens.add(table.token);
+                logUnnamedKey(table, applicableRules);
+            }
+            for (String rowName : rowNames) {
+                if (!inDefaultNamespace || !rowName.equals(key.toString())) {
+                    ParentToken token = new ParentToken(rowKey(rowName), rowPolicy, true);
+                    if (!tokens.contains(token)) {
+                        tokens.add(token);
+                    }
+                }
+            }
+        }
+        if (isBasic && inDefaultNamespace && tokens.isEmpty()) {
+            return keyspace;
+        }
+        tokens.add(proof);
+        if (!inDefaultNamespace && unproven != null) {
+            tokens.add(unproven);
+            warnings.warnOnce(
+                    "Values of the cache {} under another prefix live at most the bound, since its rules do not say which tables that"
+                            + " prefix reads. Name their schema, as in public.product(id) or tenant_*.product(id)",
+                    root);
+        }
+        return keyspace.withFollowerTokens(tokens, longLived);
+    }
+
+    /** The caller expects these rules to apply, so a misspelt one would otherwise cost hits unnoticed. */
+    private void logUnnamedKey(Table table, @Nullable List<FollowRule> applicableRules) {
+        for (KeyRule rule : table.rules) {
+            if (!hasLoggedUnnamedKey && applies(rule, applicableRules)) {
+                hasLoggedUnnamedKey = true;
+                log.info(
+                        "The cache {} has keys whose text, type or prefix does not fit {}. Any change of that table evicts them",
+                        root,
+                        rule.text);
+            }
+        }
+    }
+
+    /** The rows of a table that a key depends on; empty if they are unknown. */
+    private static List<String> rowNames(
+            Table table, String prefix, Object columnValues, @Nullable List<FollowRule> applicableRules) {
+        List<String> all = List.of();
+        for (KeyRule rule : table.rules) {
+            if (applies(rule, applicableRules)) {
+                List<String> names = rule.namer.namesOfKey(prefix, columnValues);
+                if (names == null) {
+                    return List.of();
+                }
+                all = all.isEmpty() && names.size() <= 1
+                        ? names
+                        : Stream.concat(all.stream(), names.stream()).distinct().toList();
+            }
+        }
+        return all.size() > MAX_ROW_TOKENS ? List.of() : all;
+    }
+
+    private static boolean applies(KeyRule wanted, @Nullable List<FollowRule> rules) {
+        if (rules == null) {
+            return true;
+        }
+        for (FollowRule rule : rules) {
+            if (rule.text().equals(wanted.text)) {
+                return true;
+            }
+        }
+        return false;
+    }
+}

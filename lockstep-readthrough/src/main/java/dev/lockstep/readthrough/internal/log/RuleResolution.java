@@ -1,0 +1,134 @@
+package dev.lockstep.readthrough.internal.log;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/** Collects the result of resolving one cache's rules against the catalog of any database. */
+final class RuleResolution {
+
+    /**
+     * A column that a rule names.
+     *
+     * @param type its type and collation, for messages
+     * @param kind null if the log lacks its values
+     */
+    record Column(
+            String name,
+            int position,
+            String type,
+            @Nullable KeyKind kind) {}
+
+    final String cache;
+    final SetUpProblems problems = new SetUpProblems();
+
+    /** Problems of partitions and of a pattern's tables. These come and go while the application runs, so they must not prevent its start. */
+    final SetUpProblems toleratedProblems = new SetUpProblems();
+
+    private final List<List<KeyKind>> kindsByRule = new ArrayList<>();
+    private final SortedSet<String> tenants = new TreeSet<>();
+
+    RuleResolution(String cache) {
+        this.cache = cache;
+    }
+
+    SetUpProblems problemsOf(Rule rule) {
+        return rule.isPattern() ? toleratedProblems : problems;
+    }
+
+    /** The rule's columns among those of a table; null if one is missing. */
+    static @Nullable List<Column> findColumns(Rule rule, List<Column> columns, boolean likePostgresql) {
+        List<String> names = columns.stream().map(Column::name).toList();
+        List<Column> found = new ArrayList<>();
+        for (SqlIdentifier column : rule.columns()) {
+            String name = column.resolveAmong(names, likePostgresql);
+            if (name == null) {
+                return null;
+            }
+            found.add(columns.get(names.indexOf(name)));
+        }
+        return found;
+    }
+
+    void reportMissingColumn(Rule rule, List<Column> columns) {
+        problemsOf(rule)
+                .add(
+                        rule,
+                        "names no column. The table has "
+                                + columns.stream().map(Column::name).toList());
+    }
+
+    void warnOfTableWithoutColumn(Rule rule, String table) {
+        problems.warn(rule, "also matches " + table + ", which lacks its columns. Each change there empties the cache");
+    }
+
+    /**
+     * Records the kinds of the next rule's columns, and returns its namer; null for {@code table(*)}.
+     *
+     * @param columnsByTable the rule's columns in each of its tables
+     */
+    @Nullable
+    RowNamer addRule(Rule rule, Collection<List<Column>> columnsByTable) {
+        List<KeyKind> kinds = IntStream.range(0, rule.columns().size())
+                .mapToObj(index -> commonKind(
+                        rule,
+                        columnsByTable.stream()
+                                .map(columns -> columns.get(index))
+                                .toList()))
+                .toList();
+        kindsByRule.add(kinds);
+        return rule.key() == null ? null : new RowNamer(rule, kinds, tenants);
+    }
+
+    /** @param wildcard the part of the table's name that the rule's pattern has matched */
+    RowInvalidation addTable(Rule rule, RowNamer namer, String wildcard) {
+        if (rule.variables().contains(SqlIdentifier.WILDCARD)) {
+            tenants.add(Objects.requireNonNull(KeyKind.NAME.canonicalize(wildcard)));
+        }
+        return new RowInvalidation(cache, rule.qualifiedTable(), namer, wildcard);
+    }
+
+    private KeyKind commonKind(Rule rule, List<Column> inEachTable) {
+        Set<KeyKind> kinds = EnumSet.noneOf(KeyKind.class);
+        for (Column column : inEachTable) {
+            if (column.kind == null) {
+                problemsOf(rule)
+                        .add(
+                                rule,
+                                "names a column that cannot be a key, since it is generated, and not in the log. Write "
+                                        + rule.qualifiedTable() + "(*)");
+                return KeyKind.OPAQUE;
+            }
+            kinds.add(column.kind);
+        }
+        KeyKind kind = kinds.size() == 1 ? kinds.iterator().next() : KeyKind.OPAQUE;
+        if (kind == KeyKind.OPAQUE) {
+            problems.warn(
+                    rule,
+                    "cannot tell rows apart by " + inEachTable.get(0).name + ", which is "
+                            + inEachTable.stream().map(Column::type).distinct().collect(Collectors.joining(" and "))
+                            + ". A change evicts the keys of all its values");
+        }
+        return kind;
+    }
+
+    /** Adds the result to that of all caches. Returns whether this cache can be followed. */
+    boolean addTo(ChangeLog.ResolvedRules rules, SetUpProblems allProblems) {
+        problems.addTolerated(toleratedProblems);
+        allProblems.addAll(problems);
+        if (problems.isEmpty()) {
+            rules.keysByCache().put(cache, new KeyCatalog(kindsByRule, tenants));
+        } else {
+            rules.errorsByCache().put(cache, problems.toString());
+        }
+        return problems.isEmpty();
+    }
+}

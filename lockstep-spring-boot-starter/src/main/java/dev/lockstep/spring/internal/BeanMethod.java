@@ -1,0 +1,59 @@
+package dev.lockstep.spring.internal;
+
+import java.lang.reflect.Method;
+import java.lang.reflect.Proxy;
+import java.util.Collection;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.springframework.aop.framework.Advised;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.beans.factory.FactoryBean;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.cache.interceptor.CacheOperation;
+import org.springframework.cache.interceptor.CacheOperationSource;
+import org.springframework.core.BridgeMethodResolver;
+import org.springframework.util.ReflectionUtils;
+
+/** A method of a bean, which may have cache annotations. */
+public record BeanMethod(Method method, Class<?> beanClass) {
+
+    /** The methods of the proxied singletons that exist now. */
+    public static Stream<BeanMethod> allOf(ConfigurableListableBeanFactory beans) {
+        return Stream.of(beans.getSingletonNames())
+                .flatMap(name -> existingBean(beans, name) instanceof Advised proxy
+                        ? allOf(AopUtils.getTargetClass(proxy), proxy.getProxiedInterfaces())
+                        : Stream.empty());
+    }
+
+    /** Repositories and mappers come from factory beans. Those that are injected somewhere have been created already. */
+    private static @Nullable Object existingBean(ConfigurableListableBeanFactory beans, String name) {
+        Object singleton = beans.getSingleton(name);
+        boolean isInjectedProduct = singleton instanceof FactoryBean<?> factory
+                && factory.isSingleton()
+                && beans.getDependentBeans(name).length > 0;
+        return isInjectedProduct ? beans.getBean(name) : singleton;
+    }
+
+    public static Stream<BeanMethod> allOf(Class<?> beanClass) {
+        return allOf(beanClass, beanClass.getInterfaces());
+    }
+
+    private static Stream<BeanMethod> allOf(Class<?> beanClass, Class<?>[] interfaces) {
+        return Stream.concat(Stream.of(interfaces), Stream.of(beanClass))
+                .filter(type -> !Proxy.isProxyClass(type))
+                .flatMap(type -> Stream.of(ReflectionUtils.getAllDeclaredMethods(type)))
+                .map(method -> new BeanMethod(method, beanClass));
+    }
+
+    /** The method whose parameter names a key expression uses. */
+    public Method implementation() {
+        return Proxy.isProxyClass(beanClass)
+                ? BridgeMethodResolver.findBridgedMethod(method)
+                : AopUtils.getMostSpecificMethod(method, beanClass);
+    }
+
+    public Stream<CacheOperation> operations(@Nullable CacheOperationSource source) {
+        Collection<CacheOperation> operations = source == null ? null : source.getCacheOperations(method, beanClass);
+        return operations == null ? Stream.empty() : operations.stream();
+    }
+}
