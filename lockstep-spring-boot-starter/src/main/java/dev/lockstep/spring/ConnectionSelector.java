@@ -46,6 +46,11 @@ final class ConnectionSelector {
     private boolean inTransaction;
     private boolean databaseSelected;
 
+    /** Whether Spring Data uses its dedicated connection only for blocking commands, as it does between WATCH and MULTI. */
+    private boolean watching;
+
+    private boolean hasBlockingTimeout;
+
     /** Whether the pipeline may have calls in flight on the shared connection, which a transaction must not overtake. */
     private boolean sharedHasCalls;
 
@@ -136,8 +141,13 @@ final class ConnectionSelector {
      * @param key one of the transaction's keys, which selects the shard; null if none is known yet
      */
     void beginTransaction(byte @Nullable [] key) {
+        watching = false;
         acquireExclusive(key);
         inTransaction = true;
+    }
+
+    void setWatching(boolean watching) {
+        this.watching = watching;
     }
 
     private Exclusive<byte[], byte[]> acquireExclusive(byte @Nullable [] key) {
@@ -190,6 +200,7 @@ final class ConnectionSelector {
      * replies that await replica confirmation.
      */
     void endTransaction() {
+        watching = false;
         inTransaction = false;
         if (exclusive == null || databaseSelected) {
             return;
@@ -253,6 +264,7 @@ final class ConnectionSelector {
     private void releaseExclusive() {
         Exclusive<byte[], byte[]> toClose = exclusive;
         exclusive = null;
+        hasBlockingTimeout = false;
         exclusiveHasCalls = false;
         boolean heldPermit = holdsPermit.getAndSet(false);
         Runnable release = () -> {
@@ -288,6 +300,11 @@ final class ConnectionSelector {
         Exclusive<byte[], byte[]> target = needsExclusive() || isPipelinePinned() ? exclusive : null;
         if (target == null && COMMAND_METHODS.contains(method.getName())) {
             beforeSharedCall();
+        }
+        boolean needsBlockingTimeout = mayBlock && watching && pipeline == null;
+        if (target != null && needsBlockingTimeout != hasBlockingTimeout) {
+            hasBlockingTimeout = needsBlockingTimeout;
+            target.connection().setTimeout(needsBlockingTimeout ? connections.maxTimeout() : connections.timeout());
         }
         switch (method.getName()) {
             case "async" -> {

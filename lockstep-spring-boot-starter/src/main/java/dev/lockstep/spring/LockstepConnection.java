@@ -143,6 +143,7 @@ final class LockstepConnection extends LettuceConnection {
             beginTransaction(key);
             try {
                 super.watch(keys);
+                selector.setWatching(true);
                 return;
             } catch (RedisConnectionFailureException notExecuted) {
                 if (!isFirstWatch
@@ -225,6 +226,7 @@ final class LockstepConnection extends LettuceConnection {
     @Override
     public void unwatch() {
         if (selector.isInTransaction()) {
+            selector.setWatching(false);
             super.unwatch();
             if (!isQueueing()) {
                 selector.endTransaction();

@@ -33,6 +33,10 @@ final class ViewConnections {
         return view.timeout().compareTo(blockingView.timeout()) > 0;
     }
 
+    Duration timeout() {
+        return view.timeout();
+    }
+
     /** The longest timeout of any call. */
     Duration maxTimeout() {
         return (isViewTimeoutLonger() ? view : blockingView).timeout();

@@ -275,4 +275,25 @@ class ApplicationIT {
             return container;
         }
     }
+
+    @Tag("long")
+    @Test
+    void aBlockingCommandAfterWatchGetsSpringsLongerTimeout() {
+        try (LocalDeployment server = LocalRedis.standalone().start()) {
+            Applications.runner(server)
+                    .withPropertyValues("spring.data.redis.timeout=60s", "lockstep.timeout=4s")
+                    .run(application -> {
+                        byte[] key = {'k'};
+                        try (var connection = application
+                                .getBean(RedisConnectionFactory.class)
+                                .getConnection()) {
+                            connection.watch(key);
+                            assertThat(connection.listCommands().bLPop(5, key)).isNullOrEmpty();
+                            connection.multi();
+                            connection.stringCommands().incr(key);
+                            assertThat(connection.exec()).containsExactly(1L);
+                        }
+                    });
+        }
+    }
 }
