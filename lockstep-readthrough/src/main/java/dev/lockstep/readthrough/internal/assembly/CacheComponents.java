@@ -17,11 +17,10 @@ import org.jspecify.annotations.Nullable;
  * The components to which one {@code ReadThrough} cache delegates.
  *
  * @param keyspace builds the Redis keys of the default namespace
- * @param namespacePolicy the lifetime of other namespaces' generation tokens, whose deletion clears them. Null if the cache has a loader,
- *     and so only one namespace
+ * @param namespacePolicy for further key prefixes, such as those of tenants. Null if the cache has a loader, which allows none
  * @param followed null unless the cache follows the database's log
  * @param near the in-process cache; null if there is none
- * @param invalidator invalidates keys before a commit; null for a soon-equal cache, whose keys are deleted after the commit
+ * @param invalidator invalidates keys before a commit; null if keys are deleted after the commit
  */
 public record CacheComponents<K, V>(
         Keyspace keyspace,

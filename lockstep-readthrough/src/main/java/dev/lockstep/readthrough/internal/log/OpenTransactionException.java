@@ -2,7 +2,7 @@ package dev.lockstep.readthrough.internal.log;
 
 import java.sql.SQLException;
 
-/** Thrown when a follower gives up because of a long transaction. Its next attempt is likely to wait for the same one. */
+/** Thrown when the reader of PostgreSQL's log drops its replication slot, because an open transaction keeps it from starting or advancing. */
 public final class OpenTransactionException extends SQLException {
     OpenTransactionException(String message) {
         super(message);

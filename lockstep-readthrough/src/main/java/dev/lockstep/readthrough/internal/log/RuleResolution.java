@@ -12,14 +12,17 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** Collects the result of resolving one cache's rules against the catalog of any database. */
+/**
+ * Collects the result of checking one cache's invalidation rules against a database's catalog. A rule such as {@code offer(product_id)} says
+ * that a changed row evicts the key in that column. Its table may be a pattern, such as {@code tenant_*.offer}.
+ */
 final class RuleResolution {
 
     /**
      * A column that a rule names.
      *
      * @param type its type and collation, for messages
-     * @param kind null if the log lacks its values
+     * @param kind how the database compares its values; null if the change log lacks them
      */
     record Column(
             String name,
@@ -71,7 +74,7 @@ final class RuleResolution {
     }
 
     /**
-     * Records the kinds of the next rule's columns, and returns its namer; null for {@code table(*)}.
+     * Records the kinds of the next rule's columns, and returns what turns its rows into keys; null if the rule has no key.
      *
      * @param columnsByTable the rule's columns in each of its tables
      */

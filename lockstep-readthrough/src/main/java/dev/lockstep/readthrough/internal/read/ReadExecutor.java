@@ -101,7 +101,7 @@ public final class ReadExecutor<K, V> {
         final @Nullable String guardKey;
 
         ReadState state;
-        /** The generation tokens of the parent namespaces, which a value must also carry; completes with null if one is unavailable. */
+        /** The tokens of enclosing namespaces and of database rows, which a value must also carry; null if one is unavailable. */
         CompletableFuture<@Nullable String> parentFingerprint = ParentGenerations.NO_PARENTS;
 
         /** When the wait for another reader's load must end; 0 while there was none. */

@@ -117,7 +117,8 @@ public final class Refreshes<K, V> {
             return;
         }
         V value = Payload.decode(loaded.payload(), spec.codec());
-        // The parent tokens stay those from before the load, so that their deletion invalidates the new value too.
+        // A value lists further Redis tokens whose deletion invalidates it, such as one for its database row. Keep
+        // those from before the load, so that a deletion during the load counts.
         String fingerprint = text.fingerprint() + Payload.parentTokensIn(String.valueOf(readState.payload()));
         ExpiringPayload expiring =
                 ExpiringPayload.of(Payload.withFingerprint(loaded.payload(), fingerprint, value), spec, timeAndRandom);

@@ -48,7 +48,7 @@ public final class Invalidator {
     private final DatabaseGate gate;
     private final Keyspace keyspace;
     /** The gate as this cache's readers use it. On MySQL it also tracks which schemas have lock tables. */
-    private final Gate cacheGate;
+    private final Gate readerGate;
 
     private final Warnings warnings;
     private final RedisEntries entries;
@@ -59,14 +59,14 @@ public final class Invalidator {
     public Invalidator(
             WriterTransactions transactions,
             Keyspace keyspace,
-            Gate cacheGate,
+            Gate readerGate,
             RedisEntries entries,
             LongSupplier nanoClock,
             Warnings warnings,
             long redisTimeoutNanos) {
         this.transactions = transactions;
         this.keyspace = keyspace;
-        this.cacheGate = cacheGate;
+        this.readerGate = readerGate;
         this.entries = entries;
         this.nanoClock = nanoClock;
         this.warnings = warnings;
@@ -78,7 +78,7 @@ public final class Invalidator {
 
     /** Waits until all readers of this cache know which schema's lock table this process uses. Only MySQL and MariaDB need this. */
     public void publishLockLocation() throws InterruptedException {
-        TimeUnit.NANOSECONDS.sleep(cacheGate.publishLockLocation());
+        TimeUnit.NANOSECONDS.sleep(readerGate.publishLockLocation());
     }
 
     /**
