@@ -26,9 +26,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.postgresql.ds.PGSimpleDataSource;
 
-/** Pods of 9335e109 and of today share a followed cache. {@code -Dlockstep.older-release} names that release's lockstep.jar. */
+/** Pods of 9335e109 and of today share a followed cache. {@code -Dlockstep.older-jar} names that release's lockstep.jar. */
 @Tag("full")
-@EnabledIfSystemProperty(named = "lockstep.older-release", matches = ".+")
+@EnabledIfSystemProperty(named = "lockstep.older-jar", matches = ".+")
 class FollowBesideOlderReleaseIT {
     private static final String PRICE = "select price || ' by %s' from product where id = %s";
     private static final int BOUND_SECONDS = 4;
@@ -94,7 +94,7 @@ class FollowBesideOlderReleaseIT {
     @Test
     void theyShareEntriesWhicheverReleaseFollows() throws Exception {
         URL[] classes = {
-            Path.of(System.getProperty("lockstep.older-release")).toUri().toURL(),
+            Path.of(System.getProperty("lockstep.older-jar")).toUri().toURL(),
             OlderPod.class.getProtectionDomain().getCodeSource().getLocation()
         };
         CacheSpec<String> spec = TEXT.follow("product(id)", Duration.ofSeconds(BOUND_SECONDS));
