@@ -81,9 +81,16 @@ class FollowBesideOlderReleaseIT {
     }
 
     private AutoCloseable olderPod(ClassLoader release) throws ReflectiveOperationException {
-        return (AutoCloseable) release.loadClass(OlderPod.class.getName())
-                .getConstructor(String.class, String.class)
-                .newInstance(redis.uri(), database.url);
+        // Lettuce finds classes through the context class loader, which the pod's threads inherit.
+        ClassLoader own = Thread.currentThread().getContextClassLoader();
+        Thread.currentThread().setContextClassLoader(release);
+        try {
+            return (AutoCloseable) release.loadClass(OlderPod.class.getName())
+                    .getConstructor(String.class, String.class)
+                    .newInstance(redis.uri(), database.url);
+        } finally {
+            Thread.currentThread().setContextClassLoader(own);
+        }
     }
 
     @SuppressWarnings("unchecked")

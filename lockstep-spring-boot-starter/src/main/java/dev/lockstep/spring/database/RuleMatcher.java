@@ -16,7 +16,7 @@ import org.springframework.util.StringUtils;
  *
  * <p>A rule can apply only if the method's key has its shape. That is not enough, since {@code search(term)} has the same shape as
  * {@code findBySku(sku)}. So the rule goes to the methods whose variables are named like its columns. If no method has such names, it goes to
- * those of the right shape, provided that they agree on their names, and do not look like a search. A method without a rule only loses hits.
+ * those of the right shape, provided that they agree on their names, and these suggest no other meaning. A method without a rule only loses hits.
  */
 final class RuleMatcher {
 
@@ -24,10 +24,11 @@ final class RuleMatcher {
 
     /** Includes Spring Data's keywords for comparisons other than equality. */
     private static final Pattern SEARCH_METHOD = Pattern.compile(
-            "^search|By.*(Like|Contain(s|ing)|(Start|End)(s|ing)With|Between|Than|Before|After|Not|Regex|IgnoreCase)(?![a-z])");
+            "^search|By.*(Like|Contain(s|ing)|(Start|End)(s|ing)With|Between|Than|Before|After|Not|Or|In|Regex|IgnoreCase)(?![a-z])");
 
-    private static final Pattern SEARCH_ARGUMENT = Pattern.compile(
-            "(?i)page(No|Num|Number|Index|Size)?|size|limit|offset|count|term|query|q|keywords?|prefix|pattern|search.*");
+    /** The ID of something else, a plural, or the argument of a page or a search. */
+    private static final Pattern OTHER_MEANING = Pattern.compile(
+            ".+(Id|ID|[._]id|s)|(?i)page(No|Num|Number|Index|Size)?|size|limit|offset|count|term|query|q|keyword|prefix|pattern|search.*");
 
     /** @param shape null if it is not understood */
     record MethodKey(String methodName, @Nullable KeyShape shape, List<String> parameterNames) {
@@ -35,11 +36,11 @@ final class RuleMatcher {
         List<String> variables() {
             List<String> names = shape == null ? List.of() : shape.variables();
             Matcher criterion = CRITERION.matcher(methodName);
-            return names.size() == 1
-                            && criterion.find()
-                            && normalize(criterion.group(1)).endsWith(normalize(names.get(0)))
-                    ? List.of(StringUtils.uncapitalize(criterion.group(1)))
-                    : names;
+            boolean isQualified = names.size() == 1
+                    && criterion.find()
+                    && (names.get(0).length() == 1
+                            || normalize(criterion.group(1)).endsWith(normalize(names.get(0))));
+            return isQualified ? List.of(StringUtils.uncapitalize(criterion.group(1))) : names;
         }
 
         boolean fits(FollowRule rule) {
@@ -70,33 +71,52 @@ final class RuleMatcher {
                         && (other.shape() == null || isCandidate(rule, other) || hasAllColumns(rule, other)));
     }
 
-    private static boolean matchesByName(FollowRule rule, MethodKey key) {
-        return key.fits(rule) && countNamedColumns(rule, key) == rule.columns().size();
+    private boolean matchesByName(FollowRule rule, MethodKey key) {
+        return key.fits(rule) && unmatchedVariables(rule, key).isEmpty();
     }
 
-    /** Whether a key may hold the rule's columns under other names. Of several variables, at most one may have another name. */
+    /** Whether a key may hold the rule's columns, one of them under another name. */
     private boolean isCandidate(FollowRule rule, MethodKey key) {
-        return key.fits(rule)
-                && countNamedColumns(rule, key) >= rule.columns().size() - 1
-                && key.variables().stream().noneMatch(SEARCH_ARGUMENT.asMatchPredicate())
-                && rules.stream()
-                        .noneMatch(other -> other.table().equalsIgnoreCase(rule.table()) && matchesByName(other, key));
+        if (!key.fits(rule)) {
+            return false;
+        }
+        List<String> unmatched = unmatchedVariables(rule, key);
+        return unmatched.size() <= 1
+                && unmatched.stream()
+                        .noneMatch(variable ->
+                                OTHER_MEANING.matcher(variable).matches() || namesAnyColumn(variable, rule.table()));
     }
 
-    private static long countNamedColumns(FollowRule rule, MethodKey key) {
-        return IntStream.range(0, rule.columns().size())
-                .filter(i -> isNamedLike(key.variables().get(i), rule.columns().get(i), rule.table()))
-                .count();
+    private List<String> unmatchedVariables(FollowRule rule, MethodKey key) {
+        List<String> variables = key.variables();
+        return IntStream.range(0, variables.size())
+                .filter(i -> !isNamedLike(variables.get(i), rule.columns().get(i), rule.table()))
+                .mapToObj(variables::get)
+                .toList();
     }
 
-    private static boolean hasAllColumns(FollowRule rule, MethodKey key) {
+    private boolean hasAllColumns(FollowRule rule, MethodKey key) {
         return rule.columns().stream()
                 .allMatch(column -> Stream.concat(key.variables().stream(), key.parameterNames().stream())
                         .anyMatch(name -> isNamedLike(name, column, rule.table())));
     }
 
-    /** For {@code shop_id} it accepts {@code shopId}, {@code shop.id}, {@code shop} and {@code id}; for {@code product.id} also {@code productId}. */
-    private static boolean isNamedLike(String variable, String column, String table) {
+    /** Also accepts a column's last word, such as {@code key} for {@code config_key}, unless that is another column. */
+    private boolean isNamedLike(String variable, String column, String table) {
+        return names(variable, column, table)
+                || (column.toLowerCase(Locale.ROOT).endsWith("_" + normalize(variable))
+                        && !namesAnyColumn(variable, table));
+    }
+
+    private boolean namesAnyColumn(String variable, String table) {
+        return rules.stream()
+                .filter(rule -> rule.table().equalsIgnoreCase(table))
+                .flatMap(rule -> rule.columns().stream())
+                .anyMatch(column -> names(variable, column, table));
+    }
+
+    /** For {@code shop_id} it accepts {@code shopId}, {@code shop.id} and {@code shop}; for {@code product.id} also {@code productId}. */
+    private static boolean names(String variable, String column, String table) {
         if (column.equals("*")) {
             return variable.matches("(?i).*(tenant|schema|shard).*");
         }
@@ -105,9 +125,10 @@ final class RuleMatcher {
         String columnName = normalize(column);
         return name.equals(columnName)
                 || columnName.equals(name + "id")
-                || column.toLowerCase(Locale.ROOT).endsWith("_" + name)
                 || (name.endsWith(columnName)
-                        && normalize(table).contains(name.substring(0, name.length() - columnName.length())));
+                        && normalize(table)
+                                .replaceFirst("ies$", "y")
+                                .contains(name.substring(0, name.length() - columnName.length())));
     }
 
     private static String normalize(String name) {

@@ -12,26 +12,24 @@ import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.cache.interceptor.CacheOperation;
 import org.springframework.cache.interceptor.CacheOperationSource;
 import org.springframework.core.BridgeMethodResolver;
+import org.springframework.core.DecoratingProxy;
 import org.springframework.util.ReflectionUtils;
 
 /** A method of a bean, which may have cache annotations. */
 public record BeanMethod(Method method, Class<?> beanClass) {
 
-    /** The methods of the proxied singletons that exist now. */
+    /** The methods of the singletons that exist now, and may have a cache advisor. Creates no bean. */
     public static Stream<BeanMethod> allOf(ConfigurableListableBeanFactory beans) {
-        return Stream.of(beans.getSingletonNames())
-                .flatMap(name -> existingBean(beans, name) instanceof Advised proxy
-                        ? allOf(AopUtils.getTargetClass(proxy), proxy.getProxiedInterfaces())
-                        : Stream.empty());
-    }
-
-    /** Repositories and mappers come from factory beans. Those that are injected somewhere have been created already. */
-    private static @Nullable Object existingBean(ConfigurableListableBeanFactory beans, String name) {
-        Object singleton = beans.getSingleton(name);
-        boolean isInjectedProduct = singleton instanceof FactoryBean<?> factory
-                && factory.isSingleton()
-                && beans.getDependentBeans(name).length > 0;
-        return isInjectedProduct ? beans.getBean(name) : singleton;
+        return Stream.of(beans.getSingletonNames()).flatMap(name -> {
+            Object singleton = beans.getSingleton(name);
+            if (singleton instanceof FactoryBean<?>) { // of a repository or a mapper
+                Class<?> product = beans.getType(name, false);
+                return product != null && product.isInterface() ? allOf(product) : Stream.empty();
+            }
+            return singleton instanceof Advised proxy
+                    ? allOf(AopUtils.getTargetClass(proxy), proxy.getProxiedInterfaces())
+                    : Stream.empty();
+        });
     }
 
     public static Stream<BeanMethod> allOf(Class<?> beanClass) {
@@ -40,7 +38,7 @@ public record BeanMethod(Method method, Class<?> beanClass) {
 
     private static Stream<BeanMethod> allOf(Class<?> beanClass, Class<?>[] interfaces) {
         return Stream.concat(Stream.of(interfaces), Stream.of(beanClass))
-                .filter(type -> !Proxy.isProxyClass(type))
+                .filter(type -> !Proxy.isProxyClass(type) && type != Advised.class && type != DecoratingProxy.class)
                 .flatMap(type -> Stream.of(ReflectionUtils.getAllDeclaredMethods(type)))
                 .map(method -> new BeanMethod(method, beanClass));
     }

@@ -86,4 +86,26 @@ class RuleMatcherTest {
         assertThat(new RuleMatcher(rules, List.of(key, byId)).applies(rules.get(0), key))
                 .isEqualTo(expected);
     }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+        product(shop_id, id)           | find              | id shopId  | false
+        product(shop_id, sku)          | findByShopIdOrSku | shopId sku | false
+        product(shop_id), product(id)  | find              | id         | false
+        offer(product_id), product(id) | find              | id         | true
+        product(id)                    | findByShopId      | shopId     | false
+        shop(id), product(id)          | joined            | productId  | false
+        product(sku)                   | find              | skus       | false
+        product(sku), product(id)      | findById          | s          | false
+        categories(id)                 | find              | categoryId | true
+        sys_config(config_key)         | find              | key        | true
+        """)
+    void aloneInItsCache(String text, String method, String arguments, boolean expected) {
+        List<FollowRule> rules = FollowRule.parse(text);
+        List<String> names = List.of(arguments.split(" ", -1));
+        var key = new RuleMatcher.MethodKey(
+                method, names.size() == 1 ? KeyShape.variable(arguments) : KeyShape.tuple(names), names);
+        assertThat(new RuleMatcher(rules, List.of(key)).applies(rules.get(0), key))
+                .isEqualTo(expected);
+    }
 }

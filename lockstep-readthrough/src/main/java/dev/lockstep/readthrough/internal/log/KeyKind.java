@@ -124,8 +124,17 @@ public enum KeyKind {
         return uuid.length() == 36 ? uuid.toString() : null;
     }
 
+    /** A second canonical key that applications store as this value: a UUID with swapped fields, or without dashes. Null if there is none. */
+    @Nullable
+    String alternativeKey(String canonical) {
+        if (this == BINARY_UUID) {
+            return unswapTimeFields(canonical);
+        }
+        return canonical.length() == 32 ? canonicalizeUuid(canonical) : null;
+    }
+
     /** The UUID that {@code uuid_to_bin(uuid, 1)} stores as these bytes. Both are in canonical form. */
-    static String unswapTimeFields(String stored) {
+    private static String unswapTimeFields(String stored) {
         return stored.substring(9, 13)
                 + stored.substring(14, 19)
                 + stored.substring(4, 9)

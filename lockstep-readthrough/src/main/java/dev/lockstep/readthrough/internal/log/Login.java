@@ -61,8 +61,13 @@ public record Login(
     private static Object unwrapped(DataSource source) {
         Object pool = source;
         for (int depth = 0; depth < 5 && invokeFirstGetter(pool, "getJdbcUrl", "getUrl", "getURL") == null; depth++) {
-            Object inner =
-                    invokeFirstGetter(pool, "getTargetDataSource", "getResolvedDefaultDataSource", "getDataSource");
+            Object inner = invokeFirstGetter(
+                    pool,
+                    "getTargetDataSource",
+                    "getResolvedDefaultDataSource",
+                    "determineDataSource",
+                    "getRealDataSource",
+                    "getDataSource");
             if (!(inner instanceof DataSource)) {
                 break;
             }

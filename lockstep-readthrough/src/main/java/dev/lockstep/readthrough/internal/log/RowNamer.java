@@ -52,11 +52,12 @@ public final class RowNamer {
             if (canonical == null) {
                 return value == null ? List.of() : null;
             }
+            String alternative = kind.alternativeKey(canonical);
             for (List<String> reading : List.copyOf(readings)) {
-                if (kind == KeyKind.BINARY_UUID) {
-                    List<String> swapped = new ArrayList<>(reading);
-                    swapped.add(KeyKind.unswapTimeFields(canonical));
-                    readings.add(swapped);
+                if (alternative != null) {
+                    List<String> other = new ArrayList<>(reading);
+                    other.add(alternative);
+                    readings.add(other);
                 }
                 reading.add(canonical);
             }

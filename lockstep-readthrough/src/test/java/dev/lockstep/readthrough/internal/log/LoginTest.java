@@ -11,6 +11,7 @@ import java.util.Properties;
 import java.util.logging.Logger;
 import java.util.logging.SimpleFormatter;
 import java.util.logging.StreamHandler;
+import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
 
 class LoginTest {
@@ -55,5 +56,17 @@ class LoginTest {
             handler.close();
         }
         assertThat(logged.toString(UTF_8)).contains("host/a/b").doesNotContain("secret");
+    }
+
+    /** Exposes its pool as the router of dynamic-datasource does. */
+    public static final class Router extends HikariDataSource {
+        public DataSource determineDataSource() {
+            return pool();
+        }
+    }
+
+    @Test
+    void findsThePoolBehindARouter() {
+        assertThat(Login.of(new Router(), TOLD, null, null, null).password()).isEqualTo("ofPool");
     }
 }

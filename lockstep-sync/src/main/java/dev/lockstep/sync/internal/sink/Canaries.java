@@ -90,8 +90,7 @@ public final class Canaries {
                 throw new DivergenceException(DATA_LOST_MESSAGE);
             }
             // resumePointGiven() takes the lower progress of the two. It throws if replaying the stream cannot close
-            // the
-            // gap.
+            // the gap.
             earliest = ShardRecord.parse(record.shardNumber(), text, primaries.metadataKeys())
                     .resumePointGiven(earliest);
         }
