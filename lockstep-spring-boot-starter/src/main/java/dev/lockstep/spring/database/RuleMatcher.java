@@ -77,7 +77,7 @@ final class RuleMatcher {
 
     /** Whether a key may hold the rule's columns, one of them under another name. */
     private boolean isCandidate(FollowRule rule, MethodKey key) {
-        if (!key.fits(rule)) {
+        if (!key.fits(rule) || selectsByOtherColumn(rule, key)) {
             return false;
         }
         List<String> unmatched = unmatchedVariables(rule, key);
@@ -85,6 +85,14 @@ final class RuleMatcher {
                 && unmatched.stream()
                         .noneMatch(variable ->
                                 OTHER_MEANING.matcher(variable).matches() || namesAnyColumn(variable, rule.table()));
+    }
+
+    private boolean selectsByOtherColumn(FollowRule rule, MethodKey key) {
+        Matcher criterion = CRITERION.matcher(key.methodName());
+        return rule.columns().size() == 1
+                && criterion.find()
+                && !criterion.group(1).matches("(Primary)?Key|Id")
+                && !isNamedLike(criterion.group(1), rule.columns().get(0), rule.table());
     }
 
     private List<String> unmatchedVariables(FollowRule rule, MethodKey key) {

@@ -97,7 +97,9 @@ class RuleMatcherTest {
         shop(id), product(id)          | joined            | productId  | false
         product(sku)                   | find              | skus       | false
         product(sku), product(id)      | findById          | s          | false
-        categories(id)                 | find              | categoryId | true
+        product(sku)                   | getByKind         | kind       | false
+            product(sku)                   | getBySku          | code       | true
+            categories(id)                 | find              | categoryId | true
         sys_config(config_key)         | find              | key        | true
         """)
     void aloneInItsCache(String text, String method, String arguments, boolean expected) {

@@ -203,7 +203,7 @@ class TenantsIT {
 
     @Tag("long")
     @Test
-    void aCacheThatFollowsWholeTablesKeepsATenantsValuesUntilTheyChange() {
+    void aCacheThatFollowsWholeTablesEvictsATenantsValues() {
         try (ConfigurableApplicationContext followed =
                 pod("lockstep.cache.whole.follow=product(*)", "lockstep.follow.bound=10m")) {
             Cache cache = Shop.cache(followed, "whole");

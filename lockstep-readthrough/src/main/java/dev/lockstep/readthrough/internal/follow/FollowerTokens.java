@@ -20,8 +20,6 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The tokens in Redis by which a log follower invalidates the entries of one cache. Thread-safe; valid for one set of rules and column kinds.
@@ -36,8 +34,6 @@ import org.slf4j.LoggerFactory;
  * none of these tokens, and the generation tokens of the default namespace serve as its proof.
  */
 public final class FollowerTokens {
-    private static final Logger log = LoggerFactory.getLogger("dev.lockstep.readthrough.CachedDatabase");
-
     /** A key that may mean more rows depends on the whole table. */
     private static final int MAX_ROW_TOKENS = 4;
 
@@ -62,7 +58,6 @@ public final class FollowerTokens {
     private final Map<String, Table> tablesByName = new LinkedHashMap<>();
 
     private final Warnings warnings = new Warnings();
-    private volatile boolean hasLoggedUnnamedKey;
 
     FollowerTokens(Keyspace root, CacheConfig<?> config, String configDigest, List<Rule> rules, KeyCatalog catalog) {
         List<List<KeyKind>> kinds = catalog.kindsByRule();
@@ -74,7 +69,7 @@ public final class FollowerTokens {
         rowPolicy = new GenerationPolicy("", config.maxLoadMillis());
         proof = new ParentToken(
                 RedisKey.of(keyPrefix + ":~proof:" + Digest.of(configDigest + kinds)), root.generationPolicy(), false);
-        boolean coversTenants = rules.stream().allMatch(rule -> rule.key() == null || rule.schema() != null)
+        boolean coversTenants = rules.stream().allMatch(rule -> rule.schema() != null)
                 || rules.stream().anyMatch(rule -> rule.prefix() != null && rule.schema() == null);
         unproven = coversTenants
                 ? null
@@ -130,7 +125,7 @@ public final class FollowerTokens {
             List<String> rowNames = rowNames(table, prefix, columnValues, applicableRules);
             if (rowNames.isEmpty()) {
                 tokens.add(table.token);
-                logUnnamedKey(table, applicableRules);
+                warnOfUnnamedKey(table, prefix, applicableRules);
             }
             for (String rowName : rowNames) {
                 if (!inDefaultNamespace || !rowName.equals(key.toString())) {
@@ -156,13 +151,13 @@ public final class FollowerTokens {
     }
 
     /** The caller expects these rules to apply, so a misspelt one would otherwise cost hits unnoticed. */
-    private void logUnnamedKey(Table table, @Nullable List<FollowRule> applicableRules) {
+    private void warnOfUnnamedKey(Table table, String prefix, @Nullable List<FollowRule> applicableRules) {
         for (KeyRule rule : table.rules) {
-            if (!hasLoggedUnnamedKey && applies(rule, applicableRules)) {
-                hasLoggedUnnamedKey = true;
-                log.info(
-                        "The cache {} has keys whose text, type or prefix does not fit {}. Any change of that table evicts them",
+            if (applies(rule, applicableRules)) {
+                warnings.warnOnce(
+                        "The cache {} has keys under the prefix {} that do not fit {}. Any change of that table evicts them",
                         root,
+                        prefix,
                         rule.text);
             }
         }

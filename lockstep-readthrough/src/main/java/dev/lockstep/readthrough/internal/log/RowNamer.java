@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RowNamer {
     private final Rule rule;
+    private final @Nullable KeyFormat prefixFormat;
     private final KeyFormat keyFormat;
     private final Set<String> tenants;
 
@@ -27,6 +28,8 @@ public final class RowNamer {
     public RowNamer(Rule rule, List<KeyKind> columnKinds, Set<String> tenants) {
         this.tenants = tenants;
         this.rule = rule;
+        KeyFormat prefix = rule.prefix();
+        prefixFormat = prefix == null ? null : prefix.withoutTrailingColons();
         keyFormat = Objects.requireNonNull(rule.key());
         Iterator<KeyKind> columns = columnKinds.iterator();
         rule.variables().forEach(variable -> kinds.add(variable.isPattern() ? KeyKind.NAME : columns.next()));
@@ -67,7 +70,7 @@ public final class RowNamer {
 
     /** The names of the rows that a key can find. Empty if the key does not have the rule's format; null if the rows are unknown. */
     public @Nullable List<String> namesOfKey(String prefix, Object key) {
-        KeyFormat prefixFormat = rule.prefix();
+
         if (prefixFormat == null && keyFormat.isBareColumn()) {
             String name = kinds.get(0).canonicalize(key);
             if (name != null) {
@@ -135,12 +138,11 @@ public final class RowNamer {
     }
 
     private String name(List<String> values) {
-        KeyFormat prefix = rule.prefix();
-        if (prefix == null) {
+        if (prefixFormat == null) {
             return keyFormat.format(values);
         }
-        int prefixSize = prefix.variables().size();
-        return prefix.format(values.subList(0, prefixSize)) + "|"
+        int prefixSize = prefixFormat.variables().size();
+        return prefixFormat.format(values.subList(0, prefixSize)) + "|"
                 + keyFormat.format(values.subList(prefixSize, values.size()));
     }
 

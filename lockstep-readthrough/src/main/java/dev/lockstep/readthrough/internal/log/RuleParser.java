@@ -50,7 +50,7 @@ final class RuleParser {
         KeyFormat key =
                 column == null ? key() : new KeyFormat(List.of(SqlIdentifier.parse(column)), List.of("", ""), false);
         if (!key.isTuple() && accept("\\|") != null) {
-            prefix = key.withoutTrailingColons();
+            prefix = key;
             key = key();
         }
         expect("\\)");

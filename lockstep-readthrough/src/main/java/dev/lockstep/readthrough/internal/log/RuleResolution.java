@@ -62,11 +62,16 @@ final class RuleResolution {
     }
 
     void reportMissingColumn(Rule rule, List<Column> columns) {
+        List<String> names = columns.stream().map(Column::name).toList();
+        String missing = rule.columns().stream()
+                .filter(column -> column.resolveAmong(names, true) == null)
+                .map(SqlIdentifier::toString)
+                .collect(Collectors.joining(" or "));
         problemsOf(rule)
                 .add(
                         rule,
-                        "names no column. The table has "
-                                + columns.stream().map(Column::name).toList());
+                        "names no column by " + missing + ". The table has " + names
+                                + ". Write columns as in SQL, and fixed text in single quotes");
     }
 
     void warnOfTableWithoutColumn(Rule rule, String table) {

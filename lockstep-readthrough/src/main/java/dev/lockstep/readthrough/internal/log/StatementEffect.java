@@ -30,6 +30,10 @@ enum StatementEffect {
     private static final Pattern VIEW_DDL = Pattern.compile(
             "(?is)rename\\s+tables?\\b|(create\\s+or\\s+replace|alter|drop)\\s+(?!table\\b)[^(]*\\bview\\b");
 
+    /** An ALTER TABLE that involves no second table. Other names in it are those of columns. */
+    private static final Pattern ALTER_ONE_TABLE = Pattern.compile(
+            "(?is)alter\\s+table\\s+([\\w`.]+)\\s+(add|drop|modify|change)\\b(?!.*\\b(rename|table)\\b)");
+
     private static final Pattern PLAIN_NAME = Pattern.compile("[A-Za-z0-9_*]+");
 
     /** Matches these names or patterns as whole words. If one has special characters, which SQL can spell in several ways, it matches everything. */
@@ -48,7 +52,10 @@ enum StatementEffect {
         if (prefix.matches("(?is)(insert|update|delete|replace|xa commit)\\b.*")) {
             return CHANGES_ROWS;
         }
-        if (followedTables.matcher(sql).find() || SCHEMA_DDL.matcher(prefix).lookingAt()) {
+        Matcher alter = ALTER_ONE_TABLE.matcher(prefix);
+        String tableNames = prefix.length() < MAX_PREFIX_CHARS && alter.lookingAt() ? alter.group(1) : sql;
+        if (followedTables.matcher(tableNames).find()
+                || SCHEMA_DDL.matcher(prefix).lookingAt()) {
             return CHANGES_TABLE;
         }
         return DDL.matcher(prefix).lookingAt() ? HARMLESS : CHANGES_ROWS;

@@ -18,7 +18,7 @@ class RuleTest {
             shop . `a``b`("x,y")                 = [shop."a`b"("x,y")]
             stock(shop_id,sku)                   = [stock(shop_id, sku)]
             t('it''s, ('+a+'' + ')'), u(a+b)     = [t('it''s, (' + a + ')'), u(a+b)]
-            s_*.t(*+':t::'|a,b)                  = [s_*.t(* + ':t' | a, b)]
+            s_*.t(*+':t::'|a,b)                  = [s_*.t(* + ':t::' | a, b)]
             """)
     void readsRulesHoweverTheyAreSpaced(String text, String read) {
         assertThat(Rule.parse(text)).hasToString(read);

@@ -21,6 +21,8 @@ class StatementEffectTest {
             /* migration */ ALTER TABLE shop.`Product` ADD x   | CHANGES_TABLE
             /*!40000 ALTER TABLE product DISABLE KEYS */       | CHANGES_TABLE
             SET STATEMENT lock_wait_timeout=1 FOR DROP TABLE product | CHANGES_TABLE
+            alter table other add product int                  | HARMLESS
+            alter table other add x int, rename to product     | CHANGES_TABLE
             DROP DATABASE shop                                 | CHANGES_TABLE
             update other set x = 1                             | CHANGES_ROWS
             XA COMMIT X'78'                                    | CHANGES_ROWS
