@@ -14,12 +14,12 @@ final class BatchPacer {
 
     private static final int INITIAL_LIMITED_BATCH_SIZE = 8;
     private static final int LOW_LATENCY_BATCH_SIZE = 2_000;
-    private static final int LOW_LATENCY_CHUNK_SIZE = 512;
+
     private static final long MAX_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
     private final Throttle throttle;
     private final int maxBatchSize;
-    private final int chunkSize;
+
     private int batchSize;
     private long waitedNanos;
 
@@ -27,17 +27,12 @@ final class BatchPacer {
     BatchPacer(Throttle throttle, boolean isLimited, RoundTripTime rtt) {
         this.throttle = throttle;
         this.maxBatchSize = rtt.scaleBatchSize(LOW_LATENCY_BATCH_SIZE);
-        this.chunkSize = isLimited ? maxBatchSize : LOW_LATENCY_CHUNK_SIZE * (int) (1 + rtt.millis());
+
         this.batchSize = isLimited ? INITIAL_LIMITED_BATCH_SIZE : LOW_LATENCY_BATCH_SIZE;
     }
 
     int batchSize() {
         return batchSize;
-    }
-
-    /** How many keys of a batch are written together while the source reads the rest. Each chunk costs a round trip to the target. */
-    int chunkSize() {
-        return chunkSize;
     }
 
     /** Waits until so many keys may be read. */

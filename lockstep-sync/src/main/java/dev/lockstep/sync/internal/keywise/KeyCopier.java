@@ -5,7 +5,6 @@ import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.keywise.SourcePrimaries.Pending;
 import dev.lockstep.sync.internal.keywise.ValueReader.Value;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.sink.CopyContext;
@@ -179,26 +178,15 @@ final class KeyCopier {
             shared.valueMemory().acquire(batchBytes);
             try {
                 int unreadBefore = outcome.unread().size();
-                int chunkSize = timer == null ? pacer.chunkSize() : batch.size();
-                List<Pending<List<Value>>> reads = new ArrayList<>();
-                for (int chunkStart = 0; chunkStart < batch.size(); chunkStart += chunkSize) {
-                    reads.add(reader.readAsync(
-                            batch.subList(chunkStart, Math.min(batch.size(), chunkStart + chunkSize)),
-                            summaries,
-                            timer,
-                            outcome.unread()));
-                }
-                for (Pending<List<Value>> read : reads) {
-                    List<Value> values = read.await();
-                    // Skip keys that neither side has. They are common, because a tracking notification names no
-                    // database, so the key is tried in all.
-                    values.removeIf(value -> value.payload() == null
-                            && digests.lastWritten(value.key()) == WrittenValueDigests.LastWritten.NOTHING
-                            && existsOnlyIfWritten.test(value.key()));
-                    List<DatabaseKey> differing = writeChanged(values, areDirty, outcome);
-                    if (timer != null) {
-                        outcome.costs().addAll(apportionCosts(values, timer, batchBytes, Set.copyOf(differing)));
-                    }
+                List<Value> values = reader.read(batch, summaries, timer, outcome.unread());
+                // Skip keys that neither side has. They are common, because a tracking notification names no
+                // database, so the key is tried in all.
+                values.removeIf(value -> value.payload() == null
+                        && digests.lastWritten(value.key()) == WrittenValueDigests.LastWritten.NOTHING
+                        && existsOnlyIfWritten.test(value.key()));
+                List<DatabaseKey> differing = writeChanged(values, areDirty, outcome);
+                if (timer != null) {
+                    outcome.costs().addAll(apportionCosts(values, timer, batchBytes, Set.copyOf(differing)));
                 }
                 if (outcome.unread().size() > unreadBefore) {
                     reader.followSlotMoves();

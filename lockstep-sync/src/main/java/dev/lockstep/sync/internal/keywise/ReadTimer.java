@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.keywise;
 
-import dev.lockstep.sync.internal.keywise.SourcePrimaries.Pending;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Request;
 import dev.lockstep.sync.internal.server.CommandStats;
@@ -21,7 +21,8 @@ final class ReadTimer {
     private final Map<String, Long> nanosByShard = new HashMap<>();
 
     /** Sends the reads between two reads of the statistics, all in one round trip. */
-    Pending<List<List<Reply>>> send(SourcePrimaries source, List<Request> reads) {
+    List<List<Reply>> execute(SourcePrimaries source, List<Request> reads)
+            throws RetryLaterException, InterruptedException {
         List<Request> statsRequests = reads.stream()
                 .map(Request::primary)
                 .distinct()
@@ -30,8 +31,7 @@ final class ReadTimer {
         List<Request> requests = new ArrayList<>(statsRequests);
         requests.addAll(reads);
         requests.addAll(statsRequests);
-        Pending<List<List<Reply>>> replies = source.send(requests);
-        return () -> recordAndStripStats(statsRequests, replies.await());
+        return recordAndStripStats(statsRequests, source.execute(requests));
     }
 
     private List<List<Reply>> recordAndStripStats(List<Request> statsRequests, List<List<Reply>> replies) {

@@ -90,7 +90,6 @@ final class ScanRound {
         }
         if (sourceKeys.isEmpty() && !sourceScan.isDone()) {
             sourceKeys.addAll(sourceScan.nextPage(maxKeys));
-            sourceScan.prefetch(maxKeys);
             // A page without a selected key loads the source too, so it counts as one key for throttling.
             pacer.acquireKeys(sourceKeys.isEmpty() ? 1 : 0);
         }

@@ -58,12 +58,6 @@ final class SourcePrimaries implements AutoCloseable {
     /** Commands for one database of one primary. */
     record Request(Primary primary, int database, List<RespCommand> commands) {}
 
-    /** The result of commands that have been sent. */
-    @FunctionalInterface
-    interface Pending<T> {
-        T await() throws RetryLaterException, InterruptedException;
-    }
-
     private final ServerAccess source;
     private final BitSet slots;
     private final List<Primary> primaries = new CopyOnWriteArrayList<>();
@@ -237,11 +231,6 @@ final class SourcePrimaries implements AutoCloseable {
 
     /** Sends the requests to their primaries in parallel. Returns the replies to each, which may be errors. */
     List<List<Reply>> execute(List<Request> requests) throws RetryLaterException, InterruptedException {
-        return send(requests).await();
-    }
-
-    /** As {@link #execute}, without waiting. Other requests may be sent meanwhile, and the replies may be ignored. */
-    Pending<List<List<Reply>>> send(List<Request> requests) {
         Map<Primary, Pipeline> pipelines = new HashMap<>();
         Pipeline[] pipelineByRequest = new Pipeline[requests.size()];
         int[] positions = new int[requests.size()];
@@ -256,17 +245,15 @@ final class SourcePrimaries implements AutoCloseable {
             positions[i] = pipelineByRequest[i].add(request);
         }
         pipelines.values().forEach(Pipeline::send);
-        return () -> {
-            for (Pipeline pipeline : pipelines.values()) {
-                pipeline.await();
-            }
-            List<List<Reply>> replies = new ArrayList<>();
-            for (int i = 0; i < positions.length; i++) {
-                replies.add(pipelineByRequest[i].replies.subList(
-                        positions[i], positions[i] + requests.get(i).commands().size()));
-            }
-            return replies;
-        };
+        for (Pipeline pipeline : pipelines.values()) {
+            pipeline.await();
+        }
+        List<List<Reply>> replies = new ArrayList<>();
+        for (int i = 0; i < positions.length; i++) {
+            replies.add(pipelineByRequest[i].replies.subList(
+                    positions[i], positions[i] + requests.get(i).commands().size()));
+        }
+        return replies;
     }
 
     /** Each primary's reply to one command, in the order of {@link #primaries}. */

@@ -4,7 +4,6 @@ import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.keywise.SourcePrimaries.Pending;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Request;
 import dev.lockstep.sync.internal.server.Reply;
@@ -13,7 +12,6 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /** Scans the keys of some primaries of the source, page by page. Confined to one thread. */
 final class SourceScan {
@@ -24,7 +22,6 @@ final class SourceScan {
     private final KeySelection selection;
     private final ArrayDeque<PrimaryDatabase> remaining = new ArrayDeque<>();
     private String cursor = ScanPage.START;
-    private @Nullable Pending<ScanPage> prefetched;
 
     /** @param databases of each primary that is to be scanned */
     SourceScan(SourcePrimaries source, Map<Primary, List<Integer>> databases, KeySelection selection) {
@@ -42,8 +39,7 @@ final class SourceScan {
     /** Scans about {@code count} more keys, and returns the selected ones. A copy's metadata keys are never included. */
     List<DatabaseKey> nextPage(int count) throws RetryLaterException, InterruptedException {
         PrimaryDatabase current = remaining.element();
-        ScanPage page = (prefetched == null ? send(count) : prefetched).await();
-        prefetched = null;
+        ScanPage page = scan(current, count);
         cursor = page.cursor();
         if (page.isLast()) {
             remaining.remove();
@@ -54,19 +50,11 @@ final class SourceScan {
                 .toList();
     }
 
-    /** Has the source scan the next page while the caller works on the last one. */
-    void prefetch(int count) {
-        if (!isDone()) {
-            prefetched = send(count);
-        }
-    }
-
-    private Pending<ScanPage> send(int count) {
-        PrimaryDatabase current = remaining.element();
+    private ScanPage scan(PrimaryDatabase current, int count) throws RetryLaterException, InterruptedException {
         ServerConnection node = current.primary().connection();
         RespCommand scan = ScanPage.command(cursor, count, selection.filter().scanPattern());
-        Pending<List<List<Reply>>> replies =
-                source.send(List.of(new Request(current.primary(), current.database(), List.of(scan))));
-        return () -> ScanPage.of(node.requireSuccess(replies.await().get(0).get(0), scan), node.node());
+        List<List<Reply>> replies =
+                source.execute(List.of(new Request(current.primary(), current.database(), List.of(scan))));
+        return ScanPage.of(node.requireSuccess(replies.get(0).get(0), scan), node.node());
     }
 }

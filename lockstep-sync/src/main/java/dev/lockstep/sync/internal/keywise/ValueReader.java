@@ -6,7 +6,6 @@ import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.keywise.SourcePrimaries.Pending;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Request;
 import dev.lockstep.sync.internal.server.ExpiryQuery;
@@ -164,17 +163,18 @@ final class ValueReader {
     }
 
     /**
-     * Starts to read each key together with its expiry time.
+     * Reads each key together with its expiry time.
      *
      * @param summaries an extra command for some keys, which must run atomically with the DUMP
      * @param timer measures the time spent by the source; null to skip that
      * @param unread collects the keys that cannot be read right now
      */
-    Pending<List<Value>> readAsync(
+    List<Value> read(
             List<DatabaseKey> keys,
             Map<DatabaseKey, RespCommand> summaries,
             @Nullable ReadTimer timer,
-            List<DatabaseKey> unread) {
+            List<DatabaseKey> unread)
+            throws RetryLaterException, InterruptedException {
         List<Attempt> attempts = new ArrayList<>();
         for (DatabaseKey key : keys) {
             Primary owner = source.ownerOf(key);
@@ -188,8 +188,7 @@ final class ValueReader {
                         summary == null || refusedOptionalCommands.contains(summary.name()) ? null : summary));
             }
         }
-        Pending<List<List<Reply>>> sent = send(attempts, timer);
-        return () -> collectValues(attempts, sent.await(), timer, unread);
+        return collectValues(attempts, execute(attempts, timer), timer, unread);
     }
 
     /**
@@ -200,9 +199,10 @@ final class ValueReader {
         source.refreshSlots();
     }
 
-    private Pending<List<List<Reply>>> send(List<Attempt> attempts, @Nullable ReadTimer timer) {
+    private List<List<Reply>> execute(List<Attempt> attempts, @Nullable ReadTimer timer)
+            throws RetryLaterException, InterruptedException {
         List<Request> requests = attempts.stream().map(ValueReader::toRequest).toList();
-        return timer == null ? source.send(requests) : timer.send(source, requests);
+        return timer == null ? source.execute(requests) : timer.execute(source, requests);
     }
 
     /** Parses the replies into values, and retries the reads that failed in a recoverable way. */
@@ -227,7 +227,7 @@ final class ValueReader {
             }
         }
         if (!retries.isEmpty()) {
-            values.addAll(collectValues(retries, send(retries, timer).await(), timer, unread));
+            values.addAll(collectValues(retries, execute(retries, timer), timer, unread));
         }
         return values;
     }
