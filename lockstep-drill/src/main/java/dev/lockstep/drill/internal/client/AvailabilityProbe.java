@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -223,7 +224,7 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
             // Start three writes that block on the missing primary. They must not hold up the reads of the same
             // client.
             RedisCommands<String, String> shared = client.session().sync();
-            spawn(() -> shared.del(prefix + "deleted"));
+            spawn(this::deleteAsync);
             spawn(() ->
                     shared.eval("return redis.call('INCR', KEYS[1])", ScriptOutputType.INTEGER, prefix + "counter"));
             spawn(() -> shared.blpop(0.01, prefix + "queue"));
@@ -242,6 +243,19 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
                         spawn(() -> keepReading(name, view, "present", value));
                         spawn(() -> keepReading(name, view, "absent", null));
                     });
+        }
+
+        /** The client tracks only an asynchronous write as pending, since a blocked thread cannot read. */
+        private void deleteAsync() {
+            try {
+                client.session()
+                        .async()
+                        .del(prefix + "deleted")
+                        .toCompletableFuture()
+                        .join();
+            } catch (CompletionException e) {
+                throw e.getCause() instanceof RedisException cause ? cause : e;
+            }
         }
 
         /**
