@@ -129,7 +129,7 @@ final class ValueReader {
                 && !failure.is(ErrorCode.OOM);
     }
 
-    /** Returns the keys for which EXISTS replies with 0 or an error. Only {@link #readAsync} can confirm that a key is missing. */
+    /** Returns the keys for which EXISTS replies with 0 or an error. Only {@link #read} can confirm that a key is missing. */
     List<DatabaseKey> findPossiblyMissing(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
         List<Reply> replies = executeAtOwners(keys, key -> RespCommand.of(ascii("EXISTS"), key.bytes()));
         return IntStream.range(0, keys.size())
