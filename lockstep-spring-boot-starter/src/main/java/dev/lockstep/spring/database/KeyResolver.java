@@ -25,6 +25,7 @@ import org.slf4j.LoggerFactory;
 import org.springframework.cache.Cache;
 import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
 import org.springframework.data.redis.serializer.RedisSerializationContext.SerializationPair;
+import org.springframework.util.StringUtils;
 
 /**
  * Maps the keys of a Spring cache to those of the {@link ReadThrough} that keeps it consistent with a database.
@@ -295,17 +296,9 @@ final class KeyResolver {
     }
 
     private String namespaceNameOf(String prefix, KeyLayout keyLayout) {
-        String stem = stripTrailingColons(prefix);
+        String stem = StringUtils.trimTrailingCharacter(prefix, ':');
         String name = stem.isBlank() ? springFormat.getName() : stem;
         return keyLayout == KeyLayout.SHARED ? name : name + SEPARATE_SUFFIX + serializerSuffix(prefix + "*");
-    }
-
-    private static String stripTrailingColons(String prefix) {
-        int end = prefix.length();
-        while (end > 0 && prefix.charAt(end - 1) == ':') {
-            end--;
-        }
-        return prefix.substring(0, end);
     }
 
     /**
@@ -313,7 +306,7 @@ final class KeyResolver {
      * prefix, this is the whole prefix, marked with {@code ^}.
      */
     private static String separatorOf(String prefix) {
-        String stem = stripTrailingColons(prefix);
+        String stem = StringUtils.trimTrailingCharacter(prefix, ':');
         return stem.isBlank() ? "^" + prefix : prefix.substring(stem.length());
     }
 

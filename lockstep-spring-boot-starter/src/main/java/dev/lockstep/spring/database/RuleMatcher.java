@@ -111,7 +111,7 @@ final class RuleMatcher {
 
     /** Also accepts a column's last word, such as {@code key} for {@code config_key}, unless that is another column. */
     private boolean isNamedLike(String variable, String column, String table) {
-        return names(variable, column, table)
+        return isNameOfColumn(variable, column, table)
                 || (column.toLowerCase(Locale.ROOT).endsWith("_" + normalize(variable))
                         && !namesAnyColumn(variable, table));
     }
@@ -120,11 +120,11 @@ final class RuleMatcher {
         return rules.stream()
                 .filter(rule -> rule.table().equalsIgnoreCase(table))
                 .flatMap(rule -> rule.columns().stream())
-                .anyMatch(column -> names(variable, column, table));
+                .anyMatch(column -> isNameOfColumn(variable, column, table));
     }
 
     /** For {@code shop_id} it accepts {@code shopId}, {@code shop.id} and {@code shop}; for {@code product.id} also {@code productId}. */
-    private static boolean names(String variable, String column, String table) {
+    private static boolean isNameOfColumn(String variable, String column, String table) {
         if (column.equals("*")) {
             return variable.matches("(?i).*(tenant|schema|shard).*");
         }

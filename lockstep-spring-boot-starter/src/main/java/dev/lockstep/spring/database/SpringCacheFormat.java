@@ -12,7 +12,6 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
-import org.springframework.cache.Cache;
 import org.springframework.data.redis.cache.RedisCache;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.data.redis.util.ByteUtils;
@@ -114,12 +113,11 @@ final class SpringCacheFormat extends RedisCache implements ValueCodec<Object>, 
     private record PlainEviction(RedisCache cache, ByteBuffer redisKey, boolean isPattern) implements Runnable {
         @Override
         public void run() {
-            // This cache always operates on redisKey, and ignores the key that it is given.
-            Cache pinned = new PinnedKeyCache(cache, ByteUtils.getBytes(redisKey));
+            PinnedKeyCache pinned = new PinnedKeyCache(cache, ByteUtils.getBytes(redisKey));
             if (isPattern) {
                 pinned.clear();
             } else {
-                pinned.evict("");
+                pinned.evictPinnedKey();
             }
         }
     }
