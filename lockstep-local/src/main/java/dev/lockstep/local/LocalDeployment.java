@@ -427,8 +427,7 @@ public final class LocalDeployment implements AutoCloseable {
         requireCluster();
         requireDataNode(from);
         requireDataNode(to);
-        // The MIGRATE timeout: the source blocks that long, and must not be marked as failing meanwhile.
-        return new SlotMove(cluster, from, to, slots, settings.nodeTimeout.dividedBy(2));
+        return new SlotMove(cluster, from, to, slots, settings);
     }
 
     /** A move of the slots from the first to the last one, both included. */

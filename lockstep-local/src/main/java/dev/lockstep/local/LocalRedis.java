@@ -53,6 +53,7 @@ public final class LocalRedis {
     int replicas;
     int sentinels;
     int quorum;
+    int clusterDatabases = 1;
     int port;
     String primaryName = "mymaster";
 
@@ -119,6 +120,22 @@ public final class LocalRedis {
         }
         shards = requireInRange(1, 100, count, "shards");
         return this;
+    }
+
+    /** How many databases a cluster has; 1 if not set. More need {@link #supportsClusterDatabases}. */
+    public LocalRedis clusterDatabases(int count) {
+        clusterDatabases = requireInRange(1, 100, count, "clusterDatabases");
+        return this;
+    }
+
+    /** Whether this plan's server can have several databases in a cluster, as Valkey 9 can. */
+    public boolean supportsClusterDatabases() {
+        return ServerBinary.find(serverBin).supportsClusterDatabases();
+    }
+
+    /** Whether this plan's server can {@linkplain SlotMove#atomically move slots atomically}, as Valkey 9 and Redis 8.4 can. */
+    public boolean supportsAtomicMigration() {
+        return ServerBinary.find(serverBin).supportsAtomicMigration();
     }
 
     /** How many replicas each primary has, from 0. */
@@ -384,6 +401,7 @@ public final class LocalRedis {
         copy.replicas = replicas;
         copy.sentinels = sentinels;
         copy.quorum = quorum;
+        copy.clusterDatabases = clusterDatabases;
         copy.port = port;
         copy.primaryName = primaryName;
         copy.password = password;

@@ -342,6 +342,10 @@ public final class LocalServer {
         return fields;
     }
 
+    ServerBinary binary() {
+        return binary;
+    }
+
     ServerSpec spec() {
         return spec;
     }

@@ -125,6 +125,18 @@ record ServerBinary(Path path, String version) {
         return version.matches("Redis [0-6]\\..*");
     }
 
+    boolean isValkey() {
+        return version.startsWith("Valkey");
+    }
+
+    boolean supportsAtomicMigration() {
+        return !version.matches("(Valkey [0-8]|Redis [0-7]|Redis 8\\.[0-3])\\..*");
+    }
+
+    boolean supportsClusterDatabases() {
+        return isValkey() && !version.matches("Valkey [0-8]\\..*");
+    }
+
     private static String readVersionOutput(Path path, String description) {
         try {
             Process process = new ProcessBuilder(path.toAbsolutePath().toString(), "--version")

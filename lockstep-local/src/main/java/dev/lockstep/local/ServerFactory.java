@@ -254,6 +254,9 @@ final class ServerFactory implements AutoCloseable {
             conf.add("tls-cluster", "yes").addPerServer("cluster-announce-tls-port", ports.announced());
         }
         conf.add("cluster-node-timeout", "" + settings.nodeTimeout.toMillis());
+        if (settings.clusterDatabases > 1) {
+            conf.add("cluster-databases", "" + settings.clusterDatabases);
+        }
         if (settings.fullCoverage) {
             conf.addDefault("cluster-require-full-coverage", "yes");
         } else {

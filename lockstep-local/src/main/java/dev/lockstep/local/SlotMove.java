@@ -40,11 +40,12 @@ public final class SlotMove {
     private final LocalServer to;
     private final List<Integer> slots;
     private final Duration migrateTimeout;
+    private final int databases;
     private final AtomicInteger moved = new AtomicInteger();
     private int keysPerStep = DEFAULT_KEYS_PER_STEP;
     private volatile boolean stopped;
 
-    SlotMove(Cluster cluster, LocalServer from, LocalServer to, List<Integer> slots, Duration migrateTimeout) {
+    SlotMove(Cluster cluster, LocalServer from, LocalServer to, List<Integer> slots, LocalRedis settings) {
         if (from.equals(to)) {
             throw new IllegalArgumentException(
                     "Slots move from one primary to another, not from " + from + " to itself");
@@ -54,7 +55,9 @@ public final class SlotMove {
         this.from = from;
         this.to = to;
         this.slots = List.copyOf(slots);
-        this.migrateTimeout = migrateTimeout;
+        // The source blocks that long, and must not be marked as failing meanwhile.
+        this.migrateTimeout = settings.nodeTimeout.dividedBy(2);
+        this.databases = settings.clusterDatabases;
     }
 
     /** How many keys move at a time, during which the source answers no caller; 10 if not set. */
@@ -64,6 +67,15 @@ public final class SlotMove {
         }
         keysPerStep = count;
         return this;
+    }
+
+    /**
+     * The same move as one atomic slot migration, which has not started yet.
+     *
+     * @throws IllegalStateException unless {@link LocalRedis#supportsAtomicMigration}
+     */
+    public AtomicMigration atomically() {
+        return new AtomicMigration(cluster, from, to, slots);
     }
 
     /** Ends the move for good, after the current slot. */
@@ -203,7 +215,9 @@ public final class SlotMove {
             if (!ownedByTarget.get(slot)) {
                 target.call(slot, "CLUSTER", "SETSLOT", number, "IMPORTING", cluster.id(from));
                 source.send(slot, "CLUSTER", "SETSLOT", number, "MIGRATING", cluster.id(to));
-                moveKeys(slot);
+                for (int database = 0; database < databases; database++) {
+                    moveKeys(slot, "" + database);
+                }
             }
             String[] assignCommand = {"CLUSTER", "SETSLOT", number, "NODE", cluster.id(to)};
             target.call(slot, assignCommand);
@@ -235,12 +249,16 @@ public final class SlotMove {
             others.removeIf(other -> !other.tryAwaitReplies());
         }
 
-        private void moveKeys(int slot) {
+        private void moveKeys(int slot, String database) {
+            if (databases > 1) {
+                source.send(slot, "SELECT", database);
+            }
             while (source.call(slot, "CLUSTER", "GETKEYSINSLOT", "" + slot, "" + keysPerStep) instanceof List<?> keys
                     && !keys.isEmpty()) {
                 // Use the direct port. MIGRATE does not connect from the server's own address, so a fault-injecting
                 // proxy would mistake it for the application.
-                List<String> migrate = new ArrayList<>(List.of("MIGRATE", to.host(), "" + to.directPort(), "", "0"));
+                List<String> migrate =
+                        new ArrayList<>(List.of("MIGRATE", to.host(), "" + to.directPort(), "", database));
                 migrate.addAll(List.of("" + migrateTimeout.toMillis(), "REPLACE"));
                 Login login = to.spec().endpoint().login();
                 if (login != null) {
