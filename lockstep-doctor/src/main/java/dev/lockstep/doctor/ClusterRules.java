@@ -8,6 +8,7 @@ import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.SlotMigration;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
@@ -21,6 +22,8 @@ import java.util.Set;
  */
 final class ClusterRules {
 
+    static final String SLOT_MIGRATION = "slot-migration";
+
     private static final int MIN_PRIMARIES = 3;
     private static final long MIN_NODE_TIMEOUT_MILLIS = 500;
     private static final long MAX_NODE_TIMEOUT_MILLIS = 60_000;
@@ -31,6 +34,7 @@ final class ClusterRules {
             Rule.ofState("cluster-down", Set.of(CLUSTER_INFO), ClusterRules::clusterDown),
             Rule.ofState("open-slots", Set.of(CLUSTER_NODES), ClusterRules::openSlots),
             Rule.ofState("disputed-slots", Set.of(CLUSTER_NODES), ClusterRules::disputedSlots),
+            Rule.ofState(SLOT_MIGRATION, Set.of(), ClusterRules::slotMigration),
             Rule.ofConfig("few-primaries", Set.of(), ClusterRules::fewPrimaries),
             Rule.ofConfig("node-timeout", Set.of(SETTINGS), ClusterRules::nodeTimeout));
 
@@ -99,6 +103,21 @@ final class ClusterRules {
                 "The nodes redirect applications to each other, and some write to a node that loses the slot",
                 facts,
                 reporter);
+    }
+
+    private static void slotMigration(ObservedFacts facts, Reporter reporter) {
+        facts.servers().forEach(node -> {
+            for (SlotMigration migration : node.migrations()) {
+                String slots = SlotRange.text(SlotRange.of(migration.slots()));
+                reporter.note(
+                        node.where(),
+                        migration.isImport()
+                                ? node.where() + " is importing slots " + slots
+                                : node.where() + " is exporting slots " + slots,
+                        "A failover of this shard aborts the atomic slot migration",
+                        "Wait for its end before a switchover or a restart");
+            }
+        });
     }
 
     private static void reportSlots(

@@ -168,7 +168,10 @@ public final class Observation implements AutoCloseable {
                 findings.stream()
                         .filter(finding -> finding.severity() != Severity.NOTE)
                         .toList(),
-                UncheckedRules.of(Rule.stateRules(), facts));
+                UncheckedRules.of(Rule.stateRules(), facts),
+                findings.stream()
+                        .filter(finding -> finding.code().equals(ClusterRules.SLOT_MIGRATION))
+                        .toList());
     }
 
     /** Runs the queries that these rules need. */

@@ -7,6 +7,7 @@ import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.SlotTable;
 import dev.lockstep.topology.internal.Keyspace;
+import dev.lockstep.topology.internal.SlotMigration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -27,6 +28,7 @@ import org.jspecify.annotations.Nullable;
  * @param unknownCommands the commands that sentinels need, but that it has renamed or lacks
  * @param slots the slots' owners according to this node; null without a cluster
  * @param clusterDown whether it reports {@code cluster_state:fail}
+ * @param migrations its running atomic slot migrations; empty if it does not tell
  */
 record Server(
         Node node,
@@ -42,7 +44,8 @@ record Server(
         long clockSkewMillis,
         Set<String> unknownCommands,
         @Nullable SlotTable slots,
-        boolean clusterDown) {
+        boolean clusterDown,
+        List<SlotMigration> migrations) {
 
     /** Long enough for the first full sync of a small dataset, and for the sentinels to demote a former primary. */
     private static final long STARTUP_GRACE_SECONDS = 20;
@@ -63,7 +66,8 @@ record Server(
                 0,
                 Set.of(),
                 null,
-                false);
+                false,
+                List.of());
     }
 
     /** A copy with the write rate measured against an earlier sample. */
@@ -87,7 +91,8 @@ record Server(
                 clockSkewMillis,
                 unknownCommands,
                 slots,
-                clusterDown);
+                clusterDown,
+                migrations);
     }
 
     Location where() {

@@ -11,7 +11,8 @@ import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.ErrorReplies;
-import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.ServerVersion;
+import dev.lockstep.topology.internal.SlotMigration;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.codec.StringCodec;
@@ -51,6 +52,9 @@ final class ServerInspector {
     private volatile boolean someNodeLacksConfig;
     private volatile boolean somePrimaryHasConfig;
     private final Map<NodeAddress, AdminConnection> connections = new HashMap<>();
+
+    /** These nodes are not asked again, since each refusal would go into their {@code ACL LOG}. */
+    private final Set<NodeAddress> refusingMigrationStatus = ConcurrentHashMap.newKeySet();
 
     ServerInspector(TopologyWatcher watcher) {
         this.watcher = watcher;
@@ -214,15 +218,14 @@ final class ServerInspector {
                 Optional.empty(),
                 server -> AdminConnection.dispatchForText(server, "CLUSTER", "NODES")
                         .thenApply(map -> Optional.of(SlotTable.parse(map))));
-        CompletableFuture<Boolean> clusterDown = session.run(
-                Query.CLUSTER_INFO,
-                false,
-                server -> server.clusterInfo()
-                        .thenApply(state -> "fail".equals(new InfoText(state).field("cluster_state"))));
+        CompletableFuture<Fields> clusterInfo = session.run(Query.CLUSTER_INFO, "", RedisAsyncCommands::clusterInfo)
+                .thenApply(Fields::ofInfo);
+        CompletableFuture<List<SlotMigration>> migrations = CompletableFuture.allOf(info, clusterInfo)
+                .thenCompose(done -> migrations(node.address(), session, info.join(), clusterInfo.join()));
         // The earlier INFO sample (Fields.NONE) and the write rate (0) are filled in later, when two samples are
         // compared.
         return CompletableFuture.allOf(
-                        settings, usersAndModules, libraries, clockSkewMillis, unknownCommands, slots, clusterDown)
+                        settings, usersAndModules, libraries, clockSkewMillis, unknownCommands, slots, migrations)
                 .thenApply(done -> new Server(
                         node,
                         cli,
@@ -239,7 +242,29 @@ final class ServerInspector {
                         clockSkewMillis.join(),
                         unknownCommands.join(),
                         slots.join().orElse(null),
-                        clusterDown.join()));
+                        clusterInfo.join().is("cluster_state", "fail"),
+                        migrations.join()));
+    }
+
+    /** Yields none after a failure. They make only a note, so a user without this admin command gets no unchecked rule. */
+    private CompletableFuture<List<SlotMigration>> migrations(
+            NodeAddress node, QuerySession session, Fields info, Fields clusterInfo) {
+        List<String> command = SlotMigration.statusCommand(ServerVersion.of(info.values()));
+        if (command.isEmpty()
+                || !session.queries().contains(Query.CLUSTER_INFO)
+                || !info.is("role", "master")
+                || clusterInfo.is("cluster_slot_migration_active_tasks", "0") // only Redis has this field
+                || refusingMigrationStatus.contains(node)) {
+            return CompletableFuture.completedFuture(List.of());
+        }
+        return AdminConnection.dispatch(session.server(), new NestedMultiOutput<>(UTF8), command.toArray(String[]::new))
+                .thenApply(SlotMigration::parseRunning)
+                .exceptionally(failure -> {
+                    if (ErrorReplies.isUnsupportedOrDenied(ErrorReplies.of(failure))) {
+                        refusingMigrationStatus.add(node);
+                    }
+                    return List.of();
+                });
     }
 
     private static CompletableFuture<String> info(RedisAsyncCommands<String, String> server) {

@@ -11,13 +11,25 @@ import java.util.List;
  * @param topology the watcher's topology; a primary that was down before the watcher started is listed as the primary too
  * @param findings what is wrong now, the worst first
  * @param notChecked the health check rules that could not be evaluated
+ * @param notes operations in progress that are no problem, such as an atomic slot migration
  */
 public record Snapshot(
         Instant at,
         Topology topology,
         List<SentinelView> sentinels,
         List<Finding> findings,
-        List<NotChecked> notChecked) {
+        List<NotChecked> notChecked,
+        List<Finding> notes) {
+
+    /** Without notes. */
+    public Snapshot(
+            Instant at,
+            Topology topology,
+            List<SentinelView> sentinels,
+            List<Finding> findings,
+            List<NotChecked> notChecked) {
+        this(at, topology, sentinels, findings, notChecked, List.of());
+    }
 
     /** Of a deployment where everything was checked. */
     public Snapshot(Instant at, Topology topology, List<SentinelView> sentinels, List<Finding> findings) {

@@ -114,7 +114,8 @@ final class Given {
                 ahead,
                 Set.of(),
                 null,
-                shutOut);
+                shutOut,
+                List.of());
     }
 
     private static QueryStatus answers(Node node) {

@@ -2,8 +2,10 @@ package dev.lockstep.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.lockstep.doctor.Acceptance;
+import dev.lockstep.doctor.Severity;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
@@ -156,6 +158,20 @@ class GreenIT {
             }
             assertThat(alarms("no-primary")).hasSize(2);
             assertThat(alarms("replica-down")).hasSize(1);
+        }
+    }
+
+    @Test
+    void anAtomicMigrationIsANoteWhileItRuns() {
+        LocalRedis plan = LocalRedis.cluster().replicas(0).config("enable-debug-command", "local");
+        assumeTrue(plan.supportsAtomicMigration(), "needs atomic slot migration");
+        try (LocalDeployment servers = plan.start();
+                Watching watch = watch(servers, all -> all)) {
+            LocalServer target = servers.primary(16_383);
+            servers.moveSlots(servers.primary(0), target, 0, 9).atomically().startHeld();
+            assertThat(until(watch, "slot-migration", 2)).allMatch(issue -> issue.level() == Severity.NOTE);
+            target.kill();
+            until(watch, "slot-migration", 0);
         }
     }
 

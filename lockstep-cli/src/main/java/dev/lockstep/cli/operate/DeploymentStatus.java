@@ -37,6 +37,7 @@ import org.jspecify.annotations.Nullable;
  * @param uncoveredSlots the others, as ranges such as 0-5460, or 7 alone
  * @param health ok, warn or error: the worst of the findings
  * @param findings what is wrong, errors first
+ * @param notes operations in progress, which do not affect {@code health}
  * @param notChecked what {@code health} says nothing about
  * @param unkeptPromises the client's promises that do not hold there, each with the reason
  * @param backup null, and no key of the JSON, unless the user has named one
@@ -53,6 +54,7 @@ record DeploymentStatus(
         List<SentinelStatus> sentinels,
         String health,
         List<FindingStatus> findings,
+        List<FindingStatus> notes,
         List<NotChecked> notChecked,
         Map<Promise, String> unkeptPromises,
         @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable BackupReport backup) {
@@ -156,6 +158,7 @@ record DeploymentStatus(
                 snapshot.sentinels().stream().map(DeploymentStatus::sentinel).toList(),
                 findings.isEmpty() ? "ok" : lowerCase(findings.get(0).severity()),
                 findings.stream().map(DeploymentStatus::finding).toList(),
+                snapshot.notes().stream().map(DeploymentStatus::finding).toList(),
                 snapshot.notChecked(),
                 topology.unkeptPromises(),
                 backup);

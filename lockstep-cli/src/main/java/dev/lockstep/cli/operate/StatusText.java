@@ -45,6 +45,7 @@ final class StatusText {
         if (!status.findings().isEmpty()) {
             lines.add(new AttributedString("What to do about it: see lockstep doctor"));
         }
+        status.notes().forEach(note -> lines.add(new AttributedString("NOTE: " + ShellText.inert(note.text()))));
         lines.add(AttributedString.EMPTY);
         appendShards(status, lines);
         if (!status.sentinels().isEmpty()) {

@@ -57,7 +57,8 @@ public final class SwitchoverCommand implements Callable<Integer> {
 
     @Option(
             names = "--accept-differences",
-            description = "Go on even if applications could not log in or write at the new primary.",
+            description = "Go on even if applications could not log in or write at the new primary, or if it aborts"
+                    + " an atomic slot migration.",
             order = 2)
     private boolean acceptDifferences;
 

@@ -167,6 +167,7 @@ class StatusTextTest {
                 "ok",
                 List.of(),
                 List.of(),
+                List.of(),
                 Map.of(),
                 null);
         assertThat(StatusText.lines(status)).map(AttributedString::toString).containsExactly("""
@@ -197,6 +198,7 @@ class StatusTextTest {
                 List.of(shard("x", List.of("0-16383"), 16384, null, List.of())),
                 List.of(),
                 "ok",
+                List.of(),
                 List.of(),
                 List.of(),
                 Map.of(),
@@ -234,6 +236,7 @@ class StatusTextTest {
                         "mymaster", List.of("0-16383"), 16384, up(7000, 98_765_432_100L, null), List.of(replica))),
                 List.of(new SentinelStatus("192.168.1.1:26379", true, null, address, 12L, "master", 2, 2, true)),
                 "ok",
+                List.of(),
                 List.of(),
                 List.of(),
                 Map.of(),
@@ -290,6 +293,7 @@ class StatusTextTest {
                 List.of(
                         new FindingStatus("error", "uncovered-slots", null, null, "no shard owns slots 100-102"),
                         new FindingStatus("warn", "no-primary", "3d3d3d3d", null, "no primary answers of\nit")),
+                List.of(),
                 List.of(),
                 Map.of(),
                 null);

@@ -136,11 +136,15 @@ public final class AdminConnection {
         return executeRetryingUnsent(() -> send(new ListOfMapsOutput<>(UTF8), command), command);
     }
 
+    /** As {@link #execute}, for a reply of any type. Arrays and maps become lists. */
+    public List<Object> executeForNested(String... command) {
+        return executeRetryingUnsent(() -> send(new NestedMultiOutput<>(UTF8), command), command);
+    }
+
     /** Runs a command that may be rejected. Returns the server's error reply, or null on success. */
     public @Nullable String executeForError(String... command) {
         try {
-            executeRetryingUnsent(
-                    () -> send(new NestedMultiOutput<>(UTF8), command), command); // takes a reply of any type
+            executeForNested(command);
             return null;
         } catch (RedisCommandExecutionException e) {
             return ErrorReplies.of(e.getCause());

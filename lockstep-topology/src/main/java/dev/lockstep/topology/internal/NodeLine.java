@@ -35,6 +35,13 @@ public record NodeLine(
                 throw new IllegalArgumentException("Slot range " + first + "-" + last + " is not within 0-16383");
             }
         }
+
+        /** {@code 7} or {@code 7-9}. */
+        static Range parse(String text) {
+            int dash = text.indexOf('-');
+            int first = Integer.parseInt(dash < 0 ? text : text.substring(0, dash));
+            return new Range(first, dash < 0 ? first : Integer.parseInt(text.substring(dash + 1)));
+        }
     }
 
     /**
@@ -107,12 +114,11 @@ public record NodeLine(
 
     /** {@code 7}, {@code 7-9}, {@code [7->-id]} or {@code [7-<-id]}. */
     private void addSlots(String field) {
-        int dash = field.indexOf('-');
         if (!field.startsWith("[")) {
-            int first = Integer.parseInt(dash < 0 ? field : field.substring(0, dash));
-            ranges.add(new Range(first, dash < 0 ? first : Integer.parseInt(field.substring(dash + 1))));
+            ranges.add(Range.parse(field));
             return;
         }
+        int dash = field.indexOf('-');
         boolean isMigrating = field.startsWith("->-", dash);
         if (!field.endsWith("]") || !(isMigrating || field.startsWith("-<-", dash))) {
             throw new IllegalArgumentException("moving slot " + field);

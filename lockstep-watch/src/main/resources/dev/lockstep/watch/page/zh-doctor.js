@@ -41,6 +41,14 @@ If no other finding says why: see whether it reaches the other nodes at their cl
     {1} 尚未完成槽位 {2} 的迁移
 Their keys lie on two nodes, and commands with several of them fail
     这些槽位的键分散在两个节点上，涉及多个键的命令会失败
+{} is importing slots {}
+    {1} 正在迁入槽位 {2}
+{} is exporting slots {}
+    {1} 正在迁出槽位 {2}
+A failover of this shard aborts the atomic slot migration
+    该分片发生故障转移会中止这次原子槽位迁移
+Wait for its end before a switchover or a restart
+    请等迁移结束后再切换主节点或重启
 {} names another owner than most nodes do for slots {}
     {1} 认定的槽位 {2} 的归属与多数节点不同
 The nodes redirect applications to each other, and some write to a node that loses the slot

@@ -6,10 +6,15 @@ import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.Switchover;
 import dev.lockstep.topology.SwitchoverException;
 import dev.lockstep.topology.Topology;
+import dev.lockstep.topology.internal.AdminConnection;
+import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.NodeLine;
+import dev.lockstep.topology.internal.ServerVersion;
+import dev.lockstep.topology.internal.SlotMigration;
 import dev.lockstep.topology.internal.decide.ClusterNodes;
 import dev.lockstep.topology.internal.decide.ReplicaCheck;
 import io.lettuce.core.RedisCommandExecutionException;
@@ -181,6 +186,9 @@ final class ClusterSwitchover {
             // Checks that the target's users and settings would let applications log in and write.
             new SuccessorCheck(context).check(oldPrimary, List.of(target), members.size() - 1);
         }
+        if (!isReversal) {
+            checkAtomicMigrations(oldPrimary); // first, so that checkSlots sees the result of one that has just ended
+        }
         checkSlots(oldPrimary, target);
         context.checkNotCancelled();
         long requestedAtNanos = context.nowNanos();
@@ -246,6 +254,34 @@ final class ClusterSwitchover {
             }
         }
         return members;
+    }
+
+    /** A failover of its source or its target aborts an atomic slot migration. */
+    private void checkAtomicMigrations(NodeAddress primary) {
+        for (SlotMigration migration : fetchMigrations(primary)) {
+            String objection = "slots " + SlotRange.text(SlotRange.of(migration.slots())) + " are being moved "
+                    + (migration.isImport() ? "to " : "from ") + primary + ", and a switchover aborts that migration";
+            if (!context.acceptsDifferences()) {
+                throw SwitchoverErrors.refused(
+                        objection + ". Wait for its end, or add --accept-differences (in Java: acceptDifferences)");
+            }
+            context.warn(objection);
+        }
+    }
+
+    private List<SlotMigration> fetchMigrations(NodeAddress primary) {
+        AdminConnection connection = context.dataNode(primary);
+        try {
+            List<String> command =
+                    SlotMigration.statusCommand(ServerVersion.of(new InfoText(connection.execute("INFO", "server"))));
+            return command.isEmpty()
+                    ? List.of()
+                    : SlotMigration.parseRunning(connection.executeForNested(command.toArray(String[]::new)));
+        } catch (RedisCommandExecutionException | IllegalArgumentException e) {
+            context.warn("The switchover would abort an atomic slot migration, and cannot check for one, since "
+                    + e.getMessage());
+            return List.of();
+        }
     }
 
     /** Waits until the replica knows which slots it is to take over. */

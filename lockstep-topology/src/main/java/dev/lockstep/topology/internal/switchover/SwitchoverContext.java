@@ -123,7 +123,7 @@ public final class SwitchoverContext implements AutoCloseable {
         return watcher;
     }
 
-    /** Whether to continue although the new primary's users or settings could break applications. */
+    /** Whether to continue although the new primary's users or settings could break applications, or a slot migration would be aborted. */
     boolean acceptsDifferences() {
         return acceptsDifferences;
     }

@@ -153,12 +153,14 @@ public final class DoctorScheduler {
         try {
             // Checks the state twice, one second apart, and keeps only the findings that both checks show.
             Snapshot snapshot = observation.settledSnapshot();
+            List<Finding> findings = Stream.concat(snapshot.findings().stream(), snapshot.notes().stream())
+                    .toList();
             List<Issue> before = stateIssues;
             stateNotChecked = snapshot.notChecked();
             stateIssues = Issue.fromFindings(
                     stateIssues,
                     retention(snapshot.topology(), snapshot.sentinels())
-                            .mergeStateFindings(stateIssues, snapshot.findings(), stateNotChecked),
+                            .mergeStateFindings(stateIssues, findings, stateNotChecked),
                     clock.millis());
             issues = Issue.union(stateIssues, configIssues);
             boolean changed = !examined || !stateIssues.equals(before);

@@ -66,6 +66,7 @@ final class FindingRetention {
      */
     List<Finding> mergeStateFindings(List<Issue> previous, List<Finding> found, List<NotChecked> notChecked) {
         List<Issue> kept = previous.stream()
+                .filter(old -> old.level() != Severity.NOTE) // an operation in progress ends with its server
                 .filter(old -> cannotBeRechecked(old)
                         || (!old.code().equals(NoPrimary.CODE)
                                 && !SERVER_DOWN_CODES.contains(old.code())
