@@ -155,7 +155,6 @@ class UsageTest {
                 "verify --from redis://127.0.0.1 --to redis://127.0.0.1 --databases a",
                 "verify --from redis://127.0.0.1 --to redis://127.0.0.1 --databases -1",
                 "verify --from redis://127.0.0.1/2 --to redis://127.0.0.1 --databases 1",
-                "verify --from redis://127.0.0.1/2 --to redis-cluster://127.0.0.1/2",
                 "drill --topology standalone",
                 "drill --topology cluster --faults kill-sentinel",
                 "drill --endpoint azure",

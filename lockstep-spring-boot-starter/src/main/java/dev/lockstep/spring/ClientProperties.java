@@ -19,6 +19,8 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  *     spring.data.redis.lettuce.read-from selects.
  * @param replaceRedissonFactory Whether templates, caches and listeners use Lockstep instead of Redisson's connection factory. Lockstep
  *     connects to the servers of the RedissonClient, which stays as it is.
+ * @param selectClusterDatabase Whether spring.data.redis.database also applies to spring.data.redis.cluster.nodes, where Spring Boot
+ *     ignores it. The cluster must have that database.
  */
 @ConfigurationProperties("lockstep")
 record ClientProperties(
@@ -27,7 +29,8 @@ record ClientProperties(
         @DefaultValue("false") boolean holdWhenIsolated,
         @DefaultValue Map<String, Duration> keyTimeout,
         @Nullable String preferReplicas,
-        @DefaultValue("false") boolean replaceRedissonFactory) {
+        @DefaultValue("false") boolean replaceRedissonFactory,
+        @DefaultValue("false") boolean selectClusterDatabase) {
 
     ClientProperties {
         if (maxWaitingThreads != null && maxWaitingThreads < 1) {

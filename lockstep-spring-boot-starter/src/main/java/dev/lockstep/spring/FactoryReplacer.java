@@ -94,6 +94,10 @@ final class FactoryReplacer
         Deployment.Builder deploymentBuilder = MasterReplicaNodesProperty.addTo(
                         FactoryDeployment.of(original, properties), environment)
                 .holdWhenIsolated(clientProperties.holdWhenIsolated());
+        // Only on request: the data of an application that has run without Lockstep is in database 0.
+        if (clientProperties.selectClusterDatabase() && original.isClusterAware()) {
+            deploymentBuilder.database(environment.getProperty("spring.data.redis.database", Integer.class, 0));
+        }
         // The factory that replaces Redisson's takes its default timeout from Redisson's settings.
         if (name.equals(RedissonConfiguration.BEAN) && !environment.containsProperty("lockstep.timeout")) {
             deploymentBuilder.timeout(RedissonConfiguration.callTimeout(beans, properties.timeout()));

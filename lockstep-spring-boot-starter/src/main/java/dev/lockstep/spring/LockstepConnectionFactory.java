@@ -21,6 +21,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.springframework.dao.DataAccessException;
+import org.springframework.dao.InvalidDataAccessApiUsageException;
 import org.springframework.data.redis.connection.RedisClusterConnection;
 import org.springframework.data.redis.connection.RedisConnection;
 import org.springframework.data.redis.connection.RedisSentinelConnection;
@@ -118,6 +119,11 @@ public class LockstepConnectionFactory extends FactorySettings {
         return deployment;
     }
 
+    @Override
+    public int getDatabase() {
+        return deployment.mode() == Deployment.Mode.CLUSTER ? deployment.database() : super.getDatabase();
+    }
+
     TokenPartMatcher tokenMatcher() {
         return tokenMatcher;
     }
@@ -134,6 +140,12 @@ public class LockstepConnectionFactory extends FactorySettings {
 
     /** Spring's own factory for the nodes of a cluster. */
     private LettuceConnectionFactory clusterFactory() {
+        if (deployment.database() != 0 && lockstep.isCluster()) {
+            throw new InvalidDataAccessApiUsageException(
+                    "This call needs Spring's own cluster connection, which cannot select database "
+                            + deployment.database()
+                            + ". Put the keys of the command into one slot with a hash tag, or use database 0");
+        }
         return deployment.mode() == Deployment.Mode.STANDALONE && lockstep.isCluster()
                 ? detectedClusterFactory.get()
                 : plain();

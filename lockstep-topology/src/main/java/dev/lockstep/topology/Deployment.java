@@ -512,9 +512,6 @@ public final class Deployment {
                         "A primary name, credentials or TLS of sentinels are given, but the mode is " + mode
                                 + "; sentinels are addressed with redis-sentinel://");
             }
-            if (mode == Mode.CLUSTER && database != 0) {
-                throw new IllegalArgumentException("A cluster has only database 0, but " + database + " is given");
-            }
             if (login.username() != null && !login.hasPassword()) {
                 throw new IllegalArgumentException("User " + login.username() + " has no password");
             }

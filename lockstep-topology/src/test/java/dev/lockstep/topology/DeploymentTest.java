@@ -250,7 +250,6 @@ class DeploymentTest {
                 "redis://h/x | number of a database",
                 "redis://h/1/2 | number of a database",
                 "redis-sentinel://h/m/x | number of a database",
-                "redis-cluster://h/1 | only database 0",
                 "redis-sentinel://h | name of the primary is missing",
                 "redis-sentinel://h/a#b | two primaries, a and b",
                 "redis://h#m | redis-sentinel://",
