@@ -6,6 +6,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 
 /**
  * An atomic slot migration between two primaries of a local test cluster, on Valkey 9 or Redis 8.4 and later.
@@ -90,8 +91,11 @@ public final class AtomicMigration {
     public void cancel() {
         if (isValkey) {
             cancelExport();
-        } else if (to.isAlive()) {
-            to.command("CLUSTER", "MIGRATION", "CANCEL", "ALL"); // it would retry a task that the source cancels
+        } else {
+            // The target first, since it retries. The source keeps even a failed task, which blocks CLUSTER SETSLOT.
+            Stream.of(to, from)
+                    .filter(LocalServer::isAlive)
+                    .forEach(node -> node.command("CLUSTER", "MIGRATION", "CANCEL", "ALL"));
         }
         await("end", () -> !isRunning());
         setHeld(false);

@@ -1,6 +1,7 @@
 package dev.lockstep.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
@@ -37,6 +38,22 @@ class AtomicMigrationIT {
 
             redis.moveSlots(to, from, slots).atomically().start().complete();
             assertThat(from.command("INCR", "foo")).isEqualTo(4L);
+        }
+    }
+
+    @Test
+    void slotsCanMoveKeyByKeyAfterAMigrationHasFailed() {
+        assumeTrue(plan.supportsAtomicMigration(), "needs atomic slot migration");
+        try (LocalDeployment redis =
+                plan.config("enable-debug-command", "local").start()) {
+            LocalServer to = redis.primary(0);
+            SlotMove move = redis.moveSlots(redis.primary(SLOT_OF_FOO), to, List.of(SLOT_OF_FOO));
+            AtomicMigration migration = move.atomically().startHeld();
+            to.kill();
+            assertThatThrownBy(migration::complete).hasMessageContaining("has failed");
+            migration.cancel();
+            to.restart();
+            assertThat(move.run()).isTrue();
         }
     }
 
