@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  * @param forgotten how many acknowledged writes the full journal evicted before they were known to be on all replicas. Some of them may be
  *     lost too
  * @param confirmedToo whether earlier, fully replicated writes are or may be lost too, because a server came back with less data than it
- *     had reported, or with a replication ID of unknown ancestry. Those writes have left the journal, so they are not listed
+ *     had reported, or with a replication ID of unknown ancestry, or because the new primary may lack the keys of slots that had just
+ *     migrated to the shard. Those writes have left the journal, so they are not listed
  */
 public record LostWrites(String shard, String history, List<Write> writes, long forgotten, boolean confirmedToo) {
 
@@ -52,7 +53,10 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
         if (writes.isEmpty() && (confirmedToo || forgotten > 0)) {
             return "Lockstep cannot confirm that shard " + shard + " still has "
                     + (confirmedToo ? "its earlier writes" : forgotten + " earlier writes")
-                    + ", and cannot name their keys. After a restart, it has what it had saved to disk";
+                    + ", and cannot name their keys. After a restart, it has what it had saved to disk"
+                    + (confirmedToo
+                            ? ". After a failover, it may lack the keys of slots that had just moved to it"
+                            : "");
         }
         String keys =
                 String.join(", ", writes.stream().limit(5).map(Write::keyText).toList());
@@ -64,6 +68,7 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
                 + (forgotten == 0 ? "" : ", and " + forgotten + " whose keys are unknown");
         return confirmedToo
                 ? summary + "; and any that all its replicas had held may be lost too: a server came back with less,"
+                        + " slots had just moved to the shard,"
                         + " or Lockstep cannot tell whether the new history continues the old one"
                 : summary;
     }

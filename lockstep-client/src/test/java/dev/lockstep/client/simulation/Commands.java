@@ -33,10 +33,7 @@ final class Commands {
             case "PING" -> server.loading ? loading() : "PONG";
             case "CONFIG" -> List.of();
             case "CLIENT" -> client(server, socket, words);
-            case "CLUSTER" ->
-                words.get(1).equals("NODES")
-                        ? server.clusterNodes()
-                        : server.clusterDown ? "cluster_state:fail" : "cluster_state:ok";
+            case "CLUSTER" -> words.get(1).equals("NODES") ? server.clusterNodes() : server.clusterInfo();
             case "PUBLISH" -> 0L;
             case "WAIT" -> await(server, request);
             case "ASKING" -> "OK";

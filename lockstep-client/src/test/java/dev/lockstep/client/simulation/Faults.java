@@ -50,7 +50,9 @@ final class Faults {
             new Kind(
                     "start",
                     AT_ENDPOINT.negate(),
-                    (faults, server, lasts) -> faults.cutOff(faults.simulation.startClient(), server, lasts)));
+                    (faults, server, lasts) -> faults.cutOff(faults.simulation.startClient(), server, lasts)),
+            new Kind("atomic-move", IN_CLUSTER, (faults, server, lasts) -> faults.moveAtomically(lasts)),
+            new Kind("atomic-move", IN_CLUSTER, (faults, server, lasts) -> faults.moveAtomically(lasts)));
 
     interface Cause {
         /** Returns false if this fault is not possible now. */
@@ -84,6 +86,8 @@ final class Faults {
         this.kinds = named.isEmpty() ? fitting : named;
 
         this.clients = clients;
+        servers.trimGradually =
+                kinds.stream().anyMatch(kind -> kind.name.equals("atomic-move")) && world.oneIn(2, "gradual-trim");
     }
 
     private void after(long nanos, Runnable step) {
@@ -297,6 +301,22 @@ final class Faults {
         servers.moving = slot;
         moveOn(slot, world.oneIn(2) ? MILLIS : 30 * MILLIS);
         return true;
+    }
+
+    private boolean moveAtomically(long lasts) {
+        int slot = world.below(Servers.SLOTS);
+        if (servers.moving >= 0) {
+            return false;
+        }
+        world.say(() -> "FAULT: slot " + slot + " begins to move atomically");
+        advance(new AtomicMove(servers, slot, lasts));
+        return true;
+    }
+
+    private void advance(AtomicMove move) {
+        if (move.step()) {
+            after(MILLIS / 2 + world.upTo(10 * MILLIS), () -> advance(move));
+        }
     }
 
     /** Moves one key, or ends the move. After a failover it marks the slot again, as {@code redis-cli --cluster fix} would. */

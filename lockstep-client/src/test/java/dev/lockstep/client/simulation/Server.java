@@ -70,6 +70,11 @@ final class Server {
     int importing = -1;
     Server migratingTo;
 
+    /** How often it has dropped the keys of a slot after an atomic migration. */
+    int trims;
+
+    long invalidationDelay;
+
     final Servers servers;
     private final World world;
     private boolean syncing;
@@ -135,7 +140,12 @@ final class Server {
     private void append(Write write) {
         newest = write;
         write.holders |= 1 << number;
-        sockets.forEach(socket -> socket.invalidate(write.key));
+        Runnable invalidate = () -> sockets.forEach(socket -> socket.invalidate(write.key));
+        if (invalidationDelay == 0) {
+            invalidate.run();
+        } else {
+            world.schedule(invalidationDelay, invalidate);
+        }
     }
 
     /** {@code REPLICAOF NO ONE}. */
@@ -332,6 +342,12 @@ final class Server {
             text.append(myself && importing >= 0 ? " [" + importing + "-<-other]\n" : "\n");
         }
         return text.toString();
+    }
+
+    String clusterInfo() {
+        String migrations =
+                "\r\ncluster_slot_migration_active_tasks:0\r\ncluster_slot_migration_stats_active_trim_completed:";
+        return "cluster_state:" + (clusterDown ? "fail" : "ok") + (servers.trimGradually ? migrations + trims : "");
     }
 
     String infoText() {

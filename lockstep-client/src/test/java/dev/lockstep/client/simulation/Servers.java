@@ -59,6 +59,9 @@ final class Servers {
     /** The slot that is moving; -1 for none. */
     int moving = -1;
 
+    /** Whether the keys of an atomically moved slot are invalidated late, as on Redis. Valkey invalidates them at once. */
+    boolean trimGradually;
+
     /** Null if the clients are given the servers' own addresses. */
     Endpoint endpoint;
 
@@ -226,7 +229,7 @@ final class Servers {
         }
     }
 
-    private void gossip(Server server) {
+    void gossip(Server server) {
         server.owners = owners.clone();
         server.configEpochs = configEpochs.clone();
         server.primaries = primaries.clone();

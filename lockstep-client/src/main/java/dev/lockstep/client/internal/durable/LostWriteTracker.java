@@ -49,6 +49,11 @@ public final class LostWriteTracker {
     private final KeyRepair repair;
     private final AtomicBoolean pollScheduled = new AtomicBoolean();
 
+    /** Whether the shard has ever had tracked writes, its own or imported ones. */
+    private volatile boolean hasWrites;
+
+    private volatile boolean hasConnected;
+
     // Confined to the timer thread.
     private int pollsWithoutProgress;
     private long slowestOffset = UNKNOWN_OFFSET;
@@ -83,6 +88,9 @@ public final class LostWriteTracker {
 
     /** Records a write given as an encoded command. Also used for the client's own writes, such as the UNLINK of a repair. */
     void recordWrite(@Nullable PositionMark mark, EncodedRequest request, KeySpec spec, RepairPolicy policy) {
+        if (!hasWrites) { // avoids a volatile write per call
+            hasWrites = true;
+        }
         boolean invalidates = policy == RepairPolicy.INVALIDATE;
         if (mark == null) {
             reportLostAtOnce(request, spec, invalidates);
@@ -182,9 +190,25 @@ public final class LostWriteTracker {
                         && replicas.statuses().stream().anyMatch(ReplicaRouter.ReplicaStatus::promotable));
     }
 
+    /** Takes over the writes of a migrated slot. A migration does not wait for this shard's replicas, so a failover can lose them all. */
+    public void onSlotImported(LostWriteTracker source) {
+        if (source.hasWrites) {
+            hasWrites = true;
+            journal.addImport(primary.currentMark());
+        }
+    }
+
+    /** Called after {@link #onLineageChanged}, if the connection has brought a new lineage. */
+    public void onPrimaryConnected(PositionMark currentMark) {
+        hasConnected = true;
+        journal.onReconnected(currentMark);
+    }
+
     /** Reports the writes that the shard's new lineage lacks. */
     public void onLineageChanged(Lineage lineage) {
-        report(journal.removeLost(shard.name(), lineage));
+        if (hasConnected) { // a new shard may import slots before its first lineage is known
+            report(journal.removeLost(shard.name(), lineage));
+        }
     }
 
     private void report(@Nullable LostWrites lost) {

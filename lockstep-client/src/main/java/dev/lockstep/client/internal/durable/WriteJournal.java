@@ -99,6 +99,10 @@ final class WriteJournal {
     @GuardedBy("this")
     private @Nullable Position confirmedUpTo; // every replica has held everything up to this position
 
+    /** The mark by which the shard had the keys of the slot that it imported last; null if there is none. */
+    @GuardedBy("this")
+    private @Nullable PositionMark importedUpTo;
+
     WriteJournal(long maxBytes) {
         this.maxBytes = maxBytes;
     }
@@ -128,6 +132,35 @@ final class WriteJournal {
         if (evictedUpTo == null || mark.isAfter(evictedUpTo)) {
             evictedUpTo = mark;
         }
+    }
+
+    /** Records that a slot has arrived with writes that another shard acknowledged. */
+    synchronized void addImport(PositionMark mark) {
+        if (importedUpTo == null || mark.isAfter(importedUpTo)) {
+            importedUpTo = mark;
+        }
+    }
+
+    /** Replaces an import's mark that lost its connection, now that the lineage has turned out to be the same. */
+    synchronized void onReconnected(PositionMark currentMark) {
+        if (importedUpTo != null && importedUpTo.isResolved() && importedUpTo.position() == null) {
+            importedUpTo = currentMark;
+        }
+    }
+
+    /** Forgets the last import, and returns true, unless the new lineage is known to have it. */
+    @GuardedBy("this")
+    private boolean removeLostImport(Lineage lineage) {
+        if (importedUpTo == null) {
+            return false;
+        }
+        // A position in the new history says nothing: the former primary did not live to report one.
+        Position position = importedUpTo.position();
+        if (position != null && !position.history().equals(lineage.history()) && lineage.contains(position)) {
+            return false;
+        }
+        importedUpTo = null;
+        return true;
     }
 
     /** The offset that replicas must reach to empty the journal; {@code Long.MAX_VALUE} while that is unknown. */
@@ -204,6 +237,7 @@ final class WriteJournal {
         }
         boolean confirmedWritesLost = confirmedUpTo != null && !lineage.contains(confirmedUpTo);
         confirmedUpTo = confirmedWritesLost ? null : confirmedUpTo; // so that the loss is reported only once
+        confirmedWritesLost |= removeLostImport(lineage);
         return lost.isEmpty() && lostEvictedCount == 0 && !confirmedWritesLost
                 ? null
                 : new LostWrites(shard, lineage.history(), lost, lostEvictedCount, confirmedWritesLost);

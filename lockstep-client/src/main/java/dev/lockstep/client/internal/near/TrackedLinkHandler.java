@@ -11,6 +11,7 @@ import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
 import dev.lockstep.topology.internal.ErrorReplies;
+import dev.lockstep.topology.internal.InfoText;
 import io.lettuce.core.protocol.CommandType;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
@@ -49,6 +50,7 @@ final class TrackedLinkHandler implements NodeLink.Handler {
     private final TrackingState tracking;
 
     private final ArrayDeque<Batch> batches = new ArrayDeque<>();
+    private final SlotTrimDetector slotTrims = new SlotTrimDetector();
     private volatile boolean heartbeatDue;
     private boolean clusterDown;
     private boolean clusterInfoRefused;
@@ -170,7 +172,8 @@ final class TrackedLinkHandler implements NodeLink.Handler {
         if (attempts.isEmpty() && !(heartbeatDue && batches.isEmpty())) {
             return;
         }
-        boolean checksCluster = heartbeatDue && shard.isCluster && !clusterInfoRefused;
+        // Each report renews the lease, so none may pass a slot migration whose invalidations are still to come.
+        boolean checksCluster = (heartbeatDue || slotTrims.trimsGradually()) && shard.isCluster && !clusterInfoRefused;
         heartbeatDue = false;
         Batch batch = new Batch();
         List<Attempt> expanded = new ArrayList<>(2 * attempts.size() + 1);
@@ -201,8 +204,11 @@ final class TrackedLinkHandler implements NodeLink.Handler {
     /** A primary that is cut off from its cluster still answers INFO, while its successor takes writes. */
     private void onClusterInfo(Attempt reply) {
         clusterInfoRefused = ErrorReplies.isUnsupportedOrDenied(reply.error());
-        clusterDown =
-                !clusterInfoRefused && !String.valueOf(reply.getOutput().get()).contains("cluster_state:ok");
+        InfoText info = new InfoText(String.valueOf(reply.getOutput().get()));
+        clusterDown = !clusterInfoRefused && !"ok".equals(info.field("cluster_state"));
+        if (slotTrims.update(info)) {
+            onInvalidation(null);
+        }
         if (clusterInfoRefused) {
             log.info(
                     "{} refuses CLUSTER INFO, so near caches will not notice if it is cut off from its cluster. Grant the user +cluster|info",

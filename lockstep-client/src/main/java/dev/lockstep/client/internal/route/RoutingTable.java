@@ -230,6 +230,7 @@ public final class RoutingTable {
     void reassign(SlotHandoff handoff, ShardRoute next) {
         next.onSlotImported(handoff.source == null);
         if (handoff.source != null) {
+            next.lostWrites.onSlotImported(handoff.source.lostWrites);
             slotVersion.incrementAndGet();
         }
         handoff.owner = next;

@@ -404,6 +404,7 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
 
     @Override
     public void onPrimaryConnected(NodeLink link, PositionMark currentMark) {
+        lostWrites.onPrimaryConnected(currentMark);
         // True means that the new primary may lack keys of the slot that was imported last.
         if (history.onPrimaryConnected(link.address, currentMark)) {
             routes.reportImportLoss(this);
