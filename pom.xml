@@ -28,6 +28,7 @@
     <module>lockstep-sync</module>
     <module>lockstep-doctor</module>
     <module>lockstep-watch</module>
+    <module>lockstep-proxy</module>
     <module>lockstep-drill</module>
     <module>lockstep-cli</module>
     <module>lockstep-ops</module>

@@ -82,6 +82,11 @@
       </dependency>
       <dependency>
         <groupId>dev.lockstep</groupId>
+        <artifactId>lockstep-proxy</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.lockstep</groupId>
         <artifactId>lockstep-sync</artifactId>
         <version>${project.version}</version>
       </dependency>

@@ -36,6 +36,11 @@
 
     <dependency>
       <groupId>dev.lockstep</groupId>
+      <artifactId>lockstep-proxy</artifactId>
+    </dependency>
+
+    <dependency>
+      <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-sync</artifactId>
     </dependency>
 

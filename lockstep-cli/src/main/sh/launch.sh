@@ -58,7 +58,7 @@ archive_classes() {
 
 # launch NAME JAR ARGUMENT...: becomes the JVM, so that a signal to this process is a signal to the JVM. The help shows NAME.
 launch() {
-  local typed=$1 jar=$2 archive=${2%/*}/classes.jsa terminals options for_data
+  local typed=$1 jar=$2 archive=${2%/*}/classes.jsa terminals options for_data small
   shift 2
   # In a locale that knows only ASCII, as under cron, Java would read question marks for all other letters of names and patterns.
   case $(locale charmap 2>/dev/null) in
@@ -76,14 +76,16 @@ launch() {
   # the start runs, and take more processor time than a copy of a million keys.
   for_data=(-XX:+UseSerialGC -XX:Tier4InvocationThreshold=100000 -XX:Tier4MinInvocationThreshold=20000
     -XX:Tier4CompileThreshold=200000 -XX:Tier4BackEdgeThreshold=1000000 -XX:FreqInlineSize=100 -XX:InlineSmallCode=1000)
+  # Without these options, the size of a service would follow the machine's, and it would outlive threads that ran out of memory.
+  small=(-Xms28m -Xmn12m -XX:MinHeapFreeRatio=15 -XX:MaxHeapFreeRatio=30 -Dio.netty.allocator.type=pooled -XX:+ExitOnOutOfMemoryError)
   # For the other commands, that compiler and a parallel collector take more than they give. Only a drill computes for minutes.
   case "$* " in
     'sync '* | 'verify '* | 'backup '* | 'restore '*) options+=("${for_data[@]}") ;;
     drill*--workload?database*) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC) ;; # its callers mostly wait
     'drill '*) ;;
-    # Without these options, the size of watch would follow the machine's, and it would outlive threads that ran out of memory.
-    'watch '*) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xms28m -Xmn12m
-      -XX:MinHeapFreeRatio=15 -XX:MaxHeapFreeRatio=30 -Dio.netty.allocator.type=pooled -XX:+ExitOnOutOfMemoryError) ;;
+    'watch '*) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC "${small[@]}") ;;
+    'proxy '*) options+=("${for_data[@]}" "${small[@]}" -Dio.netty.leakDetection.level=disabled -Dio.netty.allocator.numDirectArenas=1
+      -Dio.netty.allocator.numHeapArenas=0) ;;
     *) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC) ;;
   esac
 

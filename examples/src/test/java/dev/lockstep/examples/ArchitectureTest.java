@@ -56,6 +56,8 @@ class ArchitectureTest {
             "CachedDatabase",
             "watch",
             "Watch Http",
+            "proxy",
+            "Relay Relays TlsContext",
             "topology nearcache sync drill doctor cli local",
             "TopologyWatcher ClientExecution CopyExecution DatabaseExecution CacheProgram Sync CutOverOrder VerifyRun Observation ServerInspector Deadline BytePump NodeProxy"
                     + " ClientProgram Certificates PeriodicComparison WatcherLoop TopologyMonitor LoadReporter LoadRun ServerLinkOpener LoadProgress Backup BackupAgeOption VerifyCommand RestorePointArgument AcceptOption");
@@ -129,8 +131,8 @@ class ArchitectureTest {
                                 "org.jspecify..",
                                 "java..",
                                 "javax.."))));
-        rules.put("`client` knows `topology` and no other module. So do `sync` and `doctor`.", () -> {
-            for (String module : List.of("client", "sync", "doctor")) {
+        rules.put("`client` knows `topology` and no other module. So do `sync`, `doctor` and `proxy`.", () -> {
+            for (String module : List.of("client", "sync", "doctor", "proxy")) {
                 noClasses()
                         .that(are(module))
                         .should()
@@ -291,8 +293,8 @@ class ArchitectureTest {
 
     @Test
     void theModulesAreAllSeen() {
-        for (String module :
-                List.of("local", "topology", "client", "nearcache", "readthrough", "sync", "watch", "drill", "cli")) {
+        for (String module : List.of(
+                "local", "topology", "client", "nearcache", "readthrough", "sync", "watch", "proxy", "drill", "cli")) {
             assertThat(CODE.stream().filter(are(module))).as(module).isNotEmpty();
         }
     }

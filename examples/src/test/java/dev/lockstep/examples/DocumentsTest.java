@@ -165,6 +165,7 @@ class DocumentsTest {
                 "docs/migrate",
                 "docs/install",
                 "docs/try",
+                "docs/proxy",
                 "docs/backup"
             })
     void aPageInTwoLanguagesIsTheSame(String page) {

@@ -8,6 +8,7 @@ import dev.lockstep.cli.data.VerifyCommand;
 import dev.lockstep.cli.drill.DrillCommand;
 import dev.lockstep.cli.drill.UpCommand;
 import dev.lockstep.cli.operate.DoctorCommand;
+import dev.lockstep.cli.operate.ProxyCommand;
 import dev.lockstep.cli.operate.StatusCommand;
 import dev.lockstep.cli.operate.SwitchoverCommand;
 import dev.lockstep.cli.operate.WatchCommand;
@@ -27,6 +28,7 @@ import picocli.CommandLine.Mixin;
             DoctorCommand.class,
             WatchCommand.class,
             SwitchoverCommand.class,
+            ProxyCommand.class,
             SyncCommand.class,
             VerifyCommand.class,
             CutOverCommand.class,
@@ -67,6 +69,8 @@ final class LockstepCommand implements Callable<Integer> {
                       serves a page, metrics and alarms, until Ctrl-C
                   %1$s switchover 'redis-sentinel://127.0.0.1:26379#mymaster'
                       makes a replica the primary without losing a write
+                  %1$s proxy 'redis-sentinel://127.0.0.1:26379#mymaster' --port 6400
+                      gives clients in any language one address for the primary
                   %1$s sync --from redis://old:6379 --to redis-cluster://new:7000
                       copies a deployment, and then every change, until Ctrl-C
                   %1$s verify --from redis://old:6379 --to redis-cluster://new:7000

@@ -28,6 +28,8 @@ class UsageTest {
                       serves a page, metrics and alarms, until Ctrl-C
                   lockstep switchover 'redis-sentinel://127.0.0.1:26379#mymaster'
                       makes a replica the primary without losing a write
+                  lockstep proxy 'redis-sentinel://127.0.0.1:26379#mymaster' --port 6400
+                      gives clients in any language one address for the primary
                   lockstep sync --from redis://old:6379 --to redis-cluster://new:7000
                       copies a deployment, and then every change, until Ctrl-C
                   lockstep verify --from redis://old:6379 --to redis-cluster://new:7000
@@ -99,7 +101,7 @@ class UsageTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "up", "status", "switchover", "sync", "verify", "drill", "help"})
+    @ValueSource(strings = {"", "up", "status", "switchover", "proxy", "sync", "verify", "drill", "help"})
     void everyCommandHasHelpAndVersion(String command) {
         String[] words = command.isEmpty() ? new String[0] : new String[] {command};
         assertThat(run(words, "--help").code()).isZero();
@@ -140,6 +142,11 @@ class UsageTest {
                 "switchover",
                 "switchover --to nowhere redis://127.0.0.1",
                 "switchover --to 127.0.0.1:70000 redis://127.0.0.1",
+                "proxy",
+                "proxy redis-cluster://127.0.0.1",
+                "proxy redis://127.0.0.1/2",
+                "proxy --port 70000 redis://127.0.0.1",
+                "proxy --tls-ca ca.crt redis://127.0.0.1",
                 "sync",
                 "sync --from redis://127.0.0.1",
                 "sync --from 127.0.0.1 --to redis://127.0.0.1",
@@ -214,7 +221,7 @@ class UsageTest {
         assertThat(Run.of("help", "Switch").err()).contains("Did you mean: lockstep watch or lockstep switchover?");
         assertThat(Run.of("frobnicate").err())
                 .contains(
-                        "The commands are up, status, doctor, watch, switchover, sync, verify, cut-over, backup, restore, drill, help.");
+                        "The commands are up, status, doctor, watch, switchover, proxy, sync, verify, cut-over, backup, restore, drill, help.");
     }
 
     @ParameterizedTest

@@ -125,7 +125,8 @@ class PackagesIT {
     void eachOptionOfTheHelpIsInTheManPageAndIsCompleted() throws Exception {
         Installation installed = new Installation(Kind.TAR, folder);
         String zsh = Files.readString(installed.prefix().resolve("share/zsh/site-functions/_lockstep"));
-        for (String command : List.of("up", "status", "doctor", "switchover", "sync", "verify", "watch", "drill")) {
+        for (String command :
+                List.of("up", "status", "doctor", "switchover", "sync", "verify", "watch", "proxy", "drill")) {
             List<String> options = Pattern.compile("(?m)(?<=^ {6})--[a-z-]+")
                     .matcher(installed.succeeds("lockstep " + command + " --help"))
                     .results()

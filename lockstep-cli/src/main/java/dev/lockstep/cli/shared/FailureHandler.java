@@ -1,6 +1,7 @@
 package dev.lockstep.cli.shared;
 
 import dev.lockstep.local.LocalRedisException;
+import dev.lockstep.proxy.ProxyException;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.topology.ShellText;
 import dev.lockstep.topology.SwitchoverException;
@@ -175,6 +176,7 @@ public final class FailureHandler
         }
         if (failure instanceof TopologyException
                 || failure instanceof SwitchoverException
+                || failure instanceof ProxyException
                 || failure instanceof CommandRefusedException
                 || failure instanceof SyncException
                 || failure instanceof LocalRedisException

@@ -52,8 +52,8 @@ public final class Log {
     }
 
     /**
-     * Turns the log into that of a service: each line has the date, the time and a level, and the command and {@code watch} also log
-     * their events. It keeps the levels of {@link #enableVerbose}.
+     * Turns the log into that of a service: each line has the date, the time and a level, and the command, {@code watch} and the proxy
+     * also log their events. It keeps the levels of {@link #enableVerbose}.
      */
     static void useServiceFormat() {
         LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
@@ -63,6 +63,7 @@ public final class Log {
         if (!debug) {
             context.getLogger("dev.lockstep.cli").setLevel(Level.INFO);
             context.getLogger("dev.lockstep.watch").setLevel(Level.INFO);
+            context.getLogger("dev.lockstep.proxy").setLevel(Level.INFO);
         }
     }
 

@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** The token that protects the HTTP server of {@code watch} or {@code sync}. */
+/** The token that protects the HTTP server of {@code watch}, {@code sync} or {@code proxy}. */
 public final class TokenOption {
 
     @Option(

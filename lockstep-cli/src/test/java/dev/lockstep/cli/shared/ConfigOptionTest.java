@@ -209,11 +209,11 @@ class ConfigOptionTest {
 
     private String fileIn(String manifest) throws IOException {
         return file(
-                manifest.replaceFirst("(?s).*?yaml: \\|\n(.*?)---.*", "$1").replaceAll("\\?passwordFile=[^']*", ""));
+                manifest.replaceFirst("(?s).*?yaml: \\|\n(.*?)---.*", "$1").replaceAll("\\?passwordFile=[^'#]*", ""));
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"sync", "backup", "watch"})
+    @ValueSource(strings = {"sync", "backup", "watch", "proxy"})
     void theFileInAManifestCanBeRead(String command) throws IOException {
         String manifest = Files.readString(Path.of("../deploy/kubernetes", command + ".yaml"));
         assertThat(parse(command, "--config", fileIn(manifest)).matchedOptions())
@@ -256,6 +256,9 @@ class ConfigOptionTest {
         assertThat(parse("backup", "--config", "../deploy/systemd/backup-example.yaml")
                         .hasMatchedOption("--dir"))
                 .isTrue();
+        assertThat(parse("proxy", "--config", "../deploy/systemd/proxy-example.yaml")
+                        .matchedPositionals())
+                .hasSize(1);
         assertThat(parse("watch", "--config", "../deploy/systemd/watch.yaml").matchedPositionals())
                 .isNotEmpty();
     }

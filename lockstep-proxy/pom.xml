@@ -1,0 +1,37 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+
+  <parent>
+    <groupId>dev.lockstep</groupId>
+    <artifactId>lockstep-parent</artifactId>
+    <version>0.2.0</version>
+  </parent>
+
+  <artifactId>lockstep-proxy</artifactId>
+  <name>lockstep-proxy</name>
+  <description>One address for the primary of a Sentinel group, for clients in any language.</description>
+
+  <properties>
+    <module.name>dev.lockstep.proxy</module.name>
+  </properties>
+
+  <dependencies>
+    <dependency>
+      <groupId>dev.lockstep</groupId>
+      <artifactId>lockstep-topology</artifactId>
+    </dependency>
+
+    <dependency>
+      <groupId>dev.lockstep</groupId>
+      <artifactId>lockstep-local</artifactId>
+      <scope>test</scope>
+    </dependency>
+
+    <dependency>
+      <groupId>ch.qos.logback</groupId>
+      <artifactId>logback-classic</artifactId>
+      <scope>test</scope>
+    </dependency>
+  </dependencies>
+</project>

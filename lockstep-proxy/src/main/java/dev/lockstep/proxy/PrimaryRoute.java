@@ -1,0 +1,168 @@
+package dev.lockstep.proxy;
+
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.TopologyWatcher;
+import dev.lockstep.topology.internal.Causes;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Follows the topology, and decides whether and where connections may go. */
+final class PrimaryRoute {
+    private static final Logger LOG = LoggerFactory.getLogger(PrimaryRoute.class);
+    private static final long MIN_RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long REFUSED_RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private final PrimaryVerifier.Context context;
+    private final TopologyWatcher watcher;
+    private final Runnable onChange;
+    private final CompletableFuture<NodeAddress> firstPrimary = new CompletableFuture<>();
+
+    private FailoverPause failoverPause = new FailoverPause();
+    private @Nullable String runId;
+    private @Nullable PrimaryVerifier verifier;
+    private long verifierStartedAtNanos;
+    private @Nullable Throwable verifierFailure;
+    private @Nullable NodeAddress available;
+    private boolean paused;
+    private long primaryChanges;
+    private volatile String problem = "";
+
+    /** @param onChange asks for a call of {@link #update} */
+    PrimaryRoute(PrimaryVerifier.Context context, Runnable onChange) {
+        this.context = context;
+        this.watcher = context.watcher();
+        this.onChange = onChange;
+    }
+
+    /** Reads the latest topology. Returns whether the established connections must be closed. */
+    boolean update(long nowNanos) {
+        Node primary = watcher.current().shards().get(0).primary();
+        if (primary == null) {
+            close();
+            setUnavailable("No server is the primary");
+            return true;
+        }
+        NodeAddress address = primary.address();
+        boolean replaced = primary.runId() != null && !primary.runId().equals(runId);
+        if (replaced) {
+            close();
+            primaryChanges += runId == null ? 0 : 1;
+            runId = primary.runId();
+            failoverPause = new FailoverPause();
+        }
+        boolean unfit = verifier != null && verifier.isUnfit();
+        renewVerifier(primary, nowNanos);
+        boolean isolated = watcher.deployment().holdWhenIsolated() && address.equals(watcher.isolatedPrimary());
+        paused = failoverPause.update(
+                        watcher.sentinels(), named -> watcher.known(named).equals(address), nowNanos)
+                || isolated;
+        if (paused) {
+            setUnavailable(
+                    isolated ? "The primary " + address + " is isolated" : "The sentinels are replacing " + address);
+        } else if (!primary.reachable() && (verifier == null || !verifier.isBusy())) {
+            setUnavailable("The primary " + address + " does not answer");
+        } else if (verifier != null && verifier.isVerified()) {
+            setAvailable(address);
+        } else if (verifierFailure == null) {
+            available = null;
+        } else {
+            setUnavailable("The primary " + address + " cannot be used: " + Causes.rootMessage(verifierFailure));
+            if (verifierFailure instanceof ProxyException) {
+                firstPrimary.completeExceptionally(verifierFailure);
+            }
+        }
+        return replaced || unfit;
+    }
+
+    private void renewVerifier(Node primary, long nowNanos) {
+        if (verifier != null) {
+            if (!verifier.hasEnded()) {
+                return;
+            }
+            verifierFailure = verifier.failure();
+            long retryNanos = verifierFailure instanceof ProxyException
+                    ? REFUSED_RETRY_NANOS
+                    : Math.max(MIN_RETRY_NANOS, watcher.dialPause());
+            if (!primary.reachable() || nowNanos - verifierStartedAtNanos < retryNanos) {
+                return;
+            }
+            verifier.close();
+            watcher.suspect(primary.address(), "the proxy's control connection has ended");
+        }
+        if (runId != null) {
+            verifierStartedAtNanos = nowNanos;
+            verifier = new PrimaryVerifier(context, primary.address(), runId, onChange);
+        }
+    }
+
+    private void setAvailable(NodeAddress address) {
+        if (!address.equals(available)) {
+            LOG.info("Connections go to {}", address);
+            available = address;
+            problem = "";
+            firstPrimary.complete(address);
+        }
+    }
+
+    private void setUnavailable(String reason) {
+        if (!reason.equals(problem) && firstPrimary.isDone() && !firstPrimary.isCompletedExceptionally()) {
+            LOG.warn("{}. New connections wait", reason);
+        }
+        available = null;
+        problem = reason;
+    }
+
+    /** Where new connections go; null if they must wait. */
+    @Nullable
+    PrimaryVerifier target() {
+        return available != null && verifier != null && verifier.isVerified() ? verifier : null;
+    }
+
+    /** As {@link PrimaryVerifier#confirm}, for an established connection. */
+    void confirm(Consumer<Boolean> result) {
+        if (verifier == null) {
+            result.accept(false);
+        } else {
+            verifier.confirm(result);
+        }
+    }
+
+    @Nullable
+    NodeAddress available() {
+        return available;
+    }
+
+    /** Whether established connections hold their requests back. */
+    boolean isPaused() {
+        return paused;
+    }
+
+    long primaryChanges() {
+        return primaryChanges;
+    }
+
+    /** Fails if the settings forbid the use of the first primary. Thread-safe. */
+    Future<NodeAddress> firstPrimary() {
+        return firstPrimary;
+    }
+
+    /** Why new connections wait. Thread-safe. */
+    String problem() {
+        return problem;
+    }
+
+    void close() {
+        PrimaryVerifier closing = verifier;
+        verifier = null;
+        verifierFailure = null;
+        if (closing != null) {
+            closing.close();
+        }
+    }
+}

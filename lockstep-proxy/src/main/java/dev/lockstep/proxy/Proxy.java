@@ -1,0 +1,195 @@
+package dev.lockstep.proxy;
+
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.Tls;
+import dev.lockstep.topology.TopologyException;
+import dev.lockstep.topology.TopologyWatcher;
+import dev.lockstep.topology.internal.Causes;
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoop;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.netty.resolver.AddressResolverGroup;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * One address for the primary of a Sentinel group or of plain replication. Each client gets its own connection to the server, and its bytes
+ * pass unchanged. New connections wait while there is no primary, and those to a replaced primary are closed. Thread-safe.
+ */
+public final class Proxy implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(Proxy.class);
+
+    /** The sentinels' flags change without an event of the topology. A sentinel needs 100 ms or more from the flag to the promotion. */
+    private static final long UPDATE_MILLIS = 20;
+
+    private static final Duration LAST_REPLIES_TIMEOUT = Duration.ofSeconds(1);
+
+    private final EventLoop loop;
+    private final Relays relays;
+    private final Channel listener;
+    private final InetSocketAddress address;
+    /** Closes what has been opened, the latest first. */
+    private final ArrayDeque<Runnable> closers;
+
+    private volatile boolean hasClients;
+
+    /**
+     * Verifies the primary, and then listens.
+     *
+     * @throws TopologyException if there is no primary within the deployment's timeout
+     * @throws ProxyException if the servers, the address or the certificates cannot be used with these settings
+     */
+    public static Proxy start(ProxySettings settings) throws InterruptedException {
+        ArrayDeque<Runnable> closers = new ArrayDeque<>();
+        try {
+            return new Proxy(settings, closers);
+        } catch (RuntimeException | InterruptedException e) {
+            closers.forEach(Runnable::run);
+            throw e;
+        }
+    }
+
+    private Proxy(ProxySettings settings, ArrayDeque<Runnable> closers) throws InterruptedException {
+        this.closers = closers;
+        Deployment deployment = settings.deployment;
+        TlsContext clientTls = settings.clientTls == null ? null : TlsContext.fromClients(settings.clientTls);
+        NetworkThreads threads = NetworkThreads.start(2);
+        closers.push(threads::close);
+        EventLoopGroup group = new MultiThreadIoEventLoopGroup(
+                1, new DefaultThreadFactory("lockstep-proxy"), NioIoHandler.newFactory());
+        closers.push(() -> group.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly(5, TimeUnit.SECONDS));
+        loop = group.next();
+        // A client's schedule, since there may be a proxy beside each of hundreds of applications.
+        TopologyWatcher watcher =
+                TopologyWatcher.openForClient(deployment, threads.resources(), () -> hasClients, () -> true);
+        closers.push(watcher::close);
+        requireSinglePrimary(watcher);
+
+        AddressResolverGroup<?> resolver = threads.resources().addressResolverGroup();
+        Tls tls = deployment.tls();
+        relays = new Relays(
+                new PrimaryVerifier.Context(
+                        watcher,
+                        loop,
+                        new ServerDialer(deployment, true, loop, resolver),
+                        new ServerDialer(deployment, settings.lendCertificate, loop, resolver),
+                        settings.needsPassword(),
+                        tls != null && tls.keyFile() != null && !settings.lendCertificate),
+                new WaitLimits(settings));
+        closers.push(() -> loop.submit(relays::close).awaitUninterruptibly(5, TimeUnit.SECONDS));
+        watcher.addListener((before, after) -> loop.execute(this::update));
+        loop.scheduleWithFixedDelay(this::update, 0, UPDATE_MILLIS, TimeUnit.MILLISECONDS);
+        awaitRoute(deployment.timeout());
+        listener = listen(settings.address, clientTls);
+        address = new InetSocketAddress(
+                settings.address.getAddress(), ((InetSocketAddress) listener.localAddress()).getPort());
+    }
+
+    private static void requireSinglePrimary(TopologyWatcher watcher) {
+        watcher.awaitPrimary();
+        if (watcher.deployment().mode() == Deployment.Mode.CLUSTER) {
+            throw new ProxyException(ProxySettings.clusterRefusal(watcher.deployment()));
+        }
+        Node primary = watcher.current().shards().get(0).primary();
+        if (primary != null && primary.runId() == null) {
+            throw new ProxyException(
+                    primary.address()
+                            + " reports no run ID, so the proxy cannot verify it. Name the servers themselves, and a user who may run INFO");
+        }
+    }
+
+    private void awaitRoute(Duration timeout) throws InterruptedException {
+        try {
+            relays.route.firstPrimary().get(TimeUnit.NANOSECONDS.convert(timeout), TimeUnit.NANOSECONDS);
+        } catch (ExecutionException e) {
+            throw new ProxyException(relays.route.problem());
+        } catch (TimeoutException e) {
+            throw new TopologyException(
+                    TopologyException.Kind.NO_PRIMARY,
+                    ("The proxy could not verify a primary in time. " + relays.route.problem()).strip(),
+                    Set.of());
+        }
+    }
+
+    private Channel listen(InetSocketAddress local, @Nullable TlsContext tls) throws InterruptedException {
+        ChannelFuture bound = new ServerBootstrap()
+                .group(loop)
+                .channel(NioServerSocketChannel.class)
+                .childOption(ChannelOption.SO_KEEPALIVE, true)
+                .childHandler(new ChannelInitializer<>() {
+                    @Override
+                    protected void initChannel(Channel channel) {
+                        if (tls != null) {
+                            channel.pipeline().addLast(tls.accepting());
+                        }
+                        channel.pipeline().addLast(relays.accept());
+                    }
+                })
+                .bind(local)
+                .await();
+        if (!bound.isSuccess()) {
+            throw new ProxyException("Cannot listen on " + local.getHostString() + ":" + local.getPort() + ": "
+                    + Causes.rootMessage(bound.cause()) + ". Choose another --port or --bind");
+        }
+        return bound.channel();
+    }
+
+    private void update() {
+        try {
+            relays.update();
+            hasClients = !relays.isEmpty();
+        } catch (RuntimeException | OutOfMemoryError e) {
+            // Otherwise the periodic task would end silently.
+            LOG.error("The proxy could not apply the topology: {}", e.toString(), e);
+        }
+    }
+
+    /** Where clients connect. */
+    public InetSocketAddress address() {
+        return address;
+    }
+
+    /** The present state. Not available after {@link #close}. */
+    public ProxyStatus status() {
+        return loop.submit(relays::status).syncUninterruptibly().getNow();
+    }
+
+    /**
+     * Stops listening, and ends each connection once it is idle. After {@code time} it passes no more requests on, and waits another second
+     * for replies. Call {@link #close} afterwards.
+     */
+    public void drain(Duration time) throws InterruptedException {
+        listener.close().await();
+        loop.execute(relays::beginDrain);
+        if (!relays.awaitDrained(time)) {
+            loop.execute(relays::endAllRequests);
+            relays.awaitDrained(LAST_REPLIES_TIMEOUT);
+        }
+    }
+
+    /** Closes all connections at once, and ends the threads. */
+    @Override
+    public synchronized void close() {
+        while (!closers.isEmpty()) {
+            closers.pop().run();
+        }
+    }
+}

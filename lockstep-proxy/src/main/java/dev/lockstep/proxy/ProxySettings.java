@@ -1,0 +1,103 @@
+package dev.lockstep.proxy;
+
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Tls;
+import io.lettuce.core.SslVerifyMode;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/** The settings of a {@link Proxy}, which copies them when it starts. Setters throw {@link IllegalArgumentException} for invalid values. */
+public final class ProxySettings {
+    final Deployment deployment;
+    InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 6379);
+    Duration maxWait = Duration.ofMinutes(1);
+    int maxWaiting = 10_000;
+    boolean allowNoPassword;
+    boolean lendCertificate;
+
+    @Nullable
+    Tls clientTls;
+
+    /** @param deployment a Sentinel group, or a server with its replicas. Its login serves only the proxy's own probes */
+    public ProxySettings(Deployment deployment) {
+        if (deployment.mode() == Deployment.Mode.CLUSTER) {
+            throw new IllegalArgumentException(clusterRefusal(deployment));
+        }
+        if (deployment.database() != 0) {
+            throw new IllegalArgumentException("The URI names database " + deployment.database()
+                    + ", but each client selects its own. Move the number to the clients' settings");
+        }
+        this.deployment = deployment;
+    }
+
+    static String clusterRefusal(Deployment deployment) {
+        return deployment
+                + " is a Redis Cluster, which has no single primary. Use your client's cluster mode, such as RedisCluster in redis-py, or Envoy's Redis proxy";
+    }
+
+    /** Where clients connect; default 127.0.0.1:6379. Port 0 takes a free port. */
+    public ProxySettings bind(String host, int port) {
+        if (port < 0 || port > 65_535) {
+            throw new IllegalArgumentException("--port got " + port + "; expected a number up to 65535");
+        }
+        InetSocketAddress resolved = new InetSocketAddress(host, port);
+        if (resolved.isUnresolved()) {
+            throw new IllegalArgumentException(
+                    "--bind got " + host + "; expected an address of this machine without a port, such as 0.0.0.0");
+        }
+        address = resolved;
+        return this;
+    }
+
+    /** How long a new connection waits for a primary. The default of a minute covers a failover with Sentinel's defaults. */
+    public ProxySettings maxWait(Duration time) {
+        if (time.isNegative() || time.isZero()) {
+            throw new IllegalArgumentException("--max-wait must be above zero, such as 30s");
+        }
+        maxWait = time;
+        return this;
+    }
+
+    /** How many connections may wait for a primary; default 10,000. */
+    public ProxySettings maxWaiting(int connections) {
+        if (connections < 0) {
+            throw new IllegalArgumentException("--max-waiting got " + connections + "; expected 0 or more");
+        }
+        maxWaiting = connections;
+        return this;
+    }
+
+    /** Whether other machines may reach a primary that asks for no password; default false. */
+    public ProxySettings allowNoPassword(boolean allow) {
+        allowNoPassword = allow;
+        return this;
+    }
+
+    /** Whether the clients' connections present the deployment's client certificate to the servers; default false. */
+    public ProxySettings lendCertificate(boolean lend) {
+        if (lend && deployment.tls() == null) {
+            throw new IllegalArgumentException("--lend-certificate has no effect, because the URI does not use TLS");
+        }
+        lendCertificate = lend;
+        return this;
+    }
+
+    /**
+     * Accepts only TLS from clients. The files are PEM.
+     *
+     * @param caFile if not null, each client needs a certificate from one of these authorities
+     */
+    public ProxySettings tls(Path certFile, Path keyFile, @Nullable Path caFile) {
+        clientTls = new Tls(SslVerifyMode.CA, caFile, certFile, keyFile);
+        return this;
+    }
+
+    /** Whether only the server's password keeps other machines out. Its protected mode does not, since it sees the proxy's address. */
+    boolean needsPassword() {
+        boolean verifiesClients = clientTls != null && clientTls.caFile() != null;
+        return !address.getAddress().isLoopbackAddress() && !verifiesClients && !allowNoPassword;
+    }
+}

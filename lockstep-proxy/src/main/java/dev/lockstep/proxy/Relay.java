@@ -1,0 +1,311 @@
+package dev.lockstep.proxy;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelFuture;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** One client's connection. It waits for a primary, and then copies bytes to and from that one server, so nothing is ever sent twice. */
+final class Relay implements Peer.Listener {
+    private static final Logger LOG = LoggerFactory.getLogger(Relay.class);
+    private static final int READ_AHEAD_BYTES = 16 << 10;
+    private static final long REDIAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long DRAIN_IDLE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+    private enum State {
+        HANDSHAKING,
+        WAITING,
+        CONNECTING,
+        RELAYING,
+        CLOSED
+    }
+
+    final Peer client = new Peer(this);
+
+    private final PrimaryRoute route;
+    private final WaitLimits limits;
+    /** The relays that are waiting or connecting, and so need calls of {@link #advance}. */
+    private final Set<Relay> pending;
+
+    private final Consumer<Relay> onClosed;
+    private final long acceptedAtNanos = System.nanoTime();
+
+    private State state = State.HANDSHAKING;
+    private @Nullable Peer server;
+    private @Nullable PrimaryVerifier target;
+    private long redialAtNanos = acceptedAtNanos;
+    /** What the client has sent before it reached a primary. */
+    private ByteBuf heldRequests = Unpooled.EMPTY_BUFFER;
+    /** Replies that wait until the server has confirmed its role. */
+    private @Nullable List<ByteBuf> heldReplies;
+    /** Whether the connection has found no primary, and counts against the {@link #limits}. */
+    private boolean waiting;
+
+    private boolean requestsEnded;
+    private boolean repliesEnded;
+    private boolean awaitsReply;
+    private boolean active = true;
+    private long activeAtNanos;
+
+    Relay(PrimaryRoute route, WaitLimits limits, Set<Relay> pending, Consumer<Relay> onClosed) {
+        this.route = route;
+        this.limits = limits;
+        this.pending = pending;
+        this.onClosed = onClosed;
+    }
+
+    @Override
+    public void onOpen(Peer peer) {
+        if (peer == client && state == State.HANDSHAKING) {
+            state = State.WAITING;
+            pending.add(this);
+            advance(System.nanoTime());
+        } else if (peer == server && target != null) {
+            target.confirm(confirmed -> onConnected(peer, confirmed));
+        }
+    }
+
+    /** Connects, waits or gives up, by the route's present state. */
+    void advance(long nowNanos) {
+        PrimaryVerifier latest = route.target();
+        if (state != State.WAITING && state != State.CONNECTING) {
+            return;
+        }
+        if (waiting && nowNanos - acceptedAtNanos >= limits.maxWaitNanos) {
+            refuse("none was found within --max-wait");
+        } else if (latest == null || (state == State.CONNECTING && latest != target)) {
+            awaitPrimary();
+        } else if (state == State.WAITING && nowNanos - redialAtNanos >= 0) {
+            redialAtNanos = nowNanos + REDIAL_NANOS;
+            connect(latest);
+        }
+    }
+
+    private void connect(PrimaryVerifier primary) {
+        Peer peer = new Peer(this);
+        state = State.CONNECTING;
+        target = primary;
+        server = peer;
+        ChannelFuture connected = primary.connect(peer);
+        if (connected.cause() != null) {
+            // There may be no socket at all, as when the process is out of file descriptors.
+            LOG.debug("Cannot connect to the primary", connected.cause());
+            server = null;
+            awaitPrimary();
+            return;
+        }
+        connected.addListener(done -> {
+            if (!done.isSuccess()) {
+                onConnected(peer, false);
+            }
+        });
+    }
+
+    private void onConnected(Peer peer, boolean isPrimary) {
+        if (peer != server || state != State.CONNECTING) {
+            return;
+        }
+        if (!isPrimary || target != route.target()) {
+            awaitPrimary();
+            return;
+        }
+        state = State.RELAYING;
+        peer.write(takeHeldRequests());
+        if (requestsEnded) {
+            peer.endOutput();
+        }
+        updateReading();
+    }
+
+    private void awaitPrimary() {
+        state = State.WAITING;
+        resetServer();
+        if (waiting) {
+            return;
+        }
+        waiting = true;
+        boolean connectionFits = limits.addConnection();
+        boolean bytesFit = limits.addBytes(heldRequests.readableBytes(), heldRequests.readableBytes());
+        if (requestsEnded) {
+            refuse("the client has closed its side");
+        } else if (!connectionFits || !bytesFit) {
+            refuse(connectionFits ? "too many bytes wait" : "too many connections wait");
+        } else {
+            updateReading();
+        }
+    }
+
+    @Override
+    public void onBytes(Peer peer, ByteBuf bytes) {
+        active = true;
+        if (peer == server) {
+            awaitsReply = false;
+            onReplies(bytes);
+        } else if (peer != client || requestsEnded || state == State.CLOSED) {
+            bytes.release();
+        } else {
+            awaitsReply = true;
+            if (state == State.RELAYING && server != null) {
+                server.write(bytes);
+            } else {
+                hold(bytes);
+            }
+        }
+    }
+
+    private void hold(ByteBuf bytes) {
+        int added = bytes.readableBytes();
+        // Copied, because a few bytes can occupy a large network buffer.
+        if (!heldRequests.isReadable()) {
+            heldRequests = Unpooled.buffer(added);
+        }
+        heldRequests.writeBytes(bytes);
+        bytes.release();
+        if (waiting && !limits.addBytes(added, heldRequests.readableBytes())) {
+            refuse("too many bytes wait");
+        } else {
+            updateReading();
+        }
+    }
+
+    private void onReplies(ByteBuf bytes) {
+        if (state == State.CONNECTING) {
+            // A server speaks first only to reject a connection, as at maxclients.
+            client.write(bytes);
+            close();
+        } else if (heldReplies != null) {
+            heldReplies.add(bytes);
+        } else if (DemotionErrors.mayBeIn(bytes)) {
+            // The client would get such errors until the next poll, and then another when its connection is closed.
+            heldReplies = new ArrayList<>(List.of(bytes));
+            updateReading();
+            route.confirm(this::onRoleChecked);
+        } else {
+            client.write(bytes);
+        }
+    }
+
+    private void onRoleChecked(boolean isPrimary) {
+        List<ByteBuf> replies = heldReplies;
+        if (isPrimary && replies != null) {
+            heldReplies = null;
+            replies.forEach(client::write);
+            updateReading();
+        }
+        if (!isPrimary || repliesEnded) {
+            close();
+        }
+    }
+
+    @Override
+    public void onEndOfInput(Peer peer) {
+        if (peer == client) {
+            endRequests("the client has closed its side");
+        } else if (peer == server && state == State.CONNECTING) {
+            awaitPrimary();
+        } else if (peer == server) {
+            repliesEnded = true;
+            if (heldReplies == null) {
+                close();
+            }
+        }
+    }
+
+    /** The server runs the requests so far, replies, and closes. Requests that wait for a primary are dropped. */
+    void endRequests(String reason) {
+        if (requestsEnded) {
+            return;
+        }
+        requestsEnded = true;
+        if (state == State.HANDSHAKING) {
+            client.close();
+            close();
+        } else if (waiting) {
+            refuse(reason);
+        } else if (state == State.RELAYING && server != null) {
+            server.endOutput();
+        }
+    }
+
+    /** For repeated calls while the proxy drains: whether the server has spoken last, and a while ago. */
+    boolean isIdle(long nowNanos) {
+        if (active || awaitsReply || client.isCongested() || route.isPaused()) {
+            active = false;
+            activeAtNanos = nowNanos;
+        }
+        return nowNanos - activeAtNanos >= DRAIN_IDLE_NANOS;
+    }
+
+    @Override
+    public void onWritabilityChanged() {
+        updateReading();
+    }
+
+    /** Reads from each side only while the other takes the bytes. */
+    void updateReading() {
+        Peer primary = server;
+        if (state == State.RELAYING && primary != null) {
+            client.setReading(!primary.isCongested() && !route.isPaused());
+            primary.setReading(!client.isCongested() && heldReplies == null);
+        } else {
+            // A waiting connection is always read, or the client's departure would go unnoticed.
+            client.setReading(waiting || heldRequests.readableBytes() < READ_AHEAD_BYTES);
+        }
+    }
+
+    void onPrimaryReplaced() {
+        if (state == State.RELAYING) {
+            close();
+        }
+    }
+
+    private void refuse(String reason) {
+        limits.countRefusal();
+        String error = "-MASTERDOWN The proxy has no primary, and " + reason + ". No command was sent.\r\n";
+        client.write(Unpooled.copiedBuffer(error, StandardCharsets.US_ASCII));
+        close();
+    }
+
+    private void close() {
+        if (state == State.CLOSED) {
+            return;
+        }
+        state = State.CLOSED;
+        takeHeldRequests().release();
+        if (heldReplies != null) {
+            heldReplies.forEach(ByteBuf::release);
+            heldReplies = null;
+        }
+        resetServer();
+        client.closeGracefully();
+        client.whenClosed(() -> onClosed.accept(this));
+    }
+
+    private ByteBuf takeHeldRequests() {
+        ByteBuf requests = heldRequests;
+        heldRequests = Unpooled.EMPTY_BUFFER;
+        pending.remove(this);
+        if (waiting) {
+            waiting = false;
+            limits.removeConnection(requests.readableBytes());
+        }
+        return requests;
+    }
+
+    private void resetServer() {
+        Peer former = server;
+        server = null;
+        target = null;
+        if (former != null) {
+            former.reset();
+        }
+    }
+}

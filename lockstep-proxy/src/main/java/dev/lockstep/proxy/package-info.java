@@ -1,0 +1,9 @@
+/**
+ * A TCP proxy that leads each connection to the verified primary. Begin with {@link dev.lockstep.proxy.Proxy}.
+ *
+ * <p>One event loop owns all connections and the state of all package-private classes.
+ */
+@NullMarked
+package dev.lockstep.proxy;
+
+import org.jspecify.annotations.NullMarked;

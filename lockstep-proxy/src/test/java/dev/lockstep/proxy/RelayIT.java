@@ -1,0 +1,148 @@
+package dev.lockstep.proxy;
+
+import static dev.lockstep.proxy.Proxies.info;
+import static dev.lockstep.proxy.Proxies.settings;
+import static dev.lockstep.proxy.Proxies.until;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import java.time.Duration;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+/** What passes through a proxy, and what happens to connections without a primary. */
+class RelayIT {
+    @Test
+    void theProtocolAndTheLoginAreTheServers() throws Exception {
+        try (LocalDeployment redis = LocalRedis.standalone().password("secret").start();
+                Proxy proxy = Proxy.start(settings(redis));
+                Wire one = new Wire(proxy);
+                Wire other = new Wire(proxy)) {
+            assertThat(one.call("GET a")).startsWith("-NOAUTH");
+            assertThat(other.call("AUTH secret")).isEqualTo("+OK");
+            one.send("HELLO 3 AUTH default secret\nMULTI\nINCR a\nEXEC\nSUBSCRIBE news\nBLPOP jobs 0\nQUIT");
+            until(() -> info(redis.primary()).contains("blocked_clients:1"));
+            assertThat(other.call("PUBLISH news hello")).isEqualTo(":1");
+            assertThat(other.call("RPUSH jobs '-READONLY You are a value'")).isEqualTo(":1");
+
+            assertThat(one.rest())
+                    .containsSubsequence("%7", "+QUEUED", ":1", ">3", "hello", "-READONLY You are a value", "+OK");
+        }
+    }
+
+    @Test
+    void aClientThatWritesAndClosesLosesNothing() throws Exception {
+        try (LocalDeployment redis = LocalRedis.standalone().start();
+                Proxy proxy = Proxy.start(settings(redis))) {
+            for (int i = 0; i < 20; i++) {
+                try (Wire wire = new Wire(proxy)) {
+                    wire.send("INCR a\n".repeat(1000));
+                }
+            }
+            until(() -> "20000".equals(redis.primary().command("GET", "a")));
+            try (Wire wire = new Wire(proxy)) {
+                wire.send("INCR b\n".repeat(10_000));
+                wire.socket.shutdownOutput();
+                assertThat(wire.rest()).hasSize(10_000);
+            }
+            until(() -> proxy.status().connections() == 0);
+        }
+    }
+
+    @Test
+    void aSlowReadersRepliesStayOnTheServer() throws Exception {
+        try (LocalDeployment redis = LocalRedis.standalone().start();
+                Proxy proxy = Proxy.start(settings(redis));
+                Wire slow = new Wire(proxy);
+                Wire other = new Wire(proxy)) {
+            other.call("SETRANGE big 999999 x");
+            slow.send("GET big\n".repeat(80));
+            for (int i = 0; i < 80; i++) {
+                other.call("GET big");
+                assertThat(other.line()).hasSize(1_000_000);
+            }
+
+            assertThat(String.valueOf(redis.primary().command("CLIENT", "LIST")))
+                    .containsPattern("omem=\\d{8}");
+            for (int i = 0; i < 80; i++) {
+                assertThat(slow.line()).isEqualTo("$1000000");
+                assertThat(slow.line()).hasSize(1_000_000);
+            }
+        }
+    }
+
+    @Test
+    void waitingIsBoundedAndADepartedClientsCommandsAreDropped() throws Exception {
+        try (LocalDeployment redis = LocalRedis.standalone().start();
+                Proxy proxy = Proxy.start(settings(redis).maxWaiting(2));
+                Proxy impatient = Proxy.start(settings(redis).maxWait(Duration.ofMillis(100)))) {
+            LocalServer server = redis.primary();
+            server.kill();
+            until(() -> proxy.status().primary() == null && !impatient.status().ready());
+            try (Wire late = new Wire(impatient);
+                    Wire large = new Wire(proxy)) {
+                assertThat(late.call("INCR dropped")).startsWith("-MASTERDOWN").contains("--max-wait");
+                assertThat(large.call("INCR dropped" + "\n".repeat(WaitLimits.MAX_BYTES_PER_CONNECTION)))
+                        .contains("too many bytes");
+            }
+            try (Wire patient = new Wire(proxy)) {
+                patient.send("INCR kept");
+                try (Wire departing = new Wire(proxy);
+                        Wire surplus = new Wire(proxy)) {
+                    departing.send("INCR dropped");
+                    assertThat(surplus.call("INCR dropped")).contains("too many connections");
+                }
+                until(() -> proxy.status().waiting() == 1);
+                assertThat(proxy.status().ready()).isTrue();
+
+                server.restart();
+
+                assertThat(patient.line()).isEqualTo(":1");
+                assertThat(patient.call("EXISTS dropped")).isEqualTo(":0");
+                assertThat(proxy.status().waitingBytes()).isZero();
+            }
+        }
+    }
+
+    @Test
+    void aNewConnectionCanKillAScript() throws Exception {
+        try (LocalDeployment redis =
+                        LocalRedis.standalone().config("lua-time-limit", "10").start();
+                Proxy proxy = Proxy.start(settings(redis));
+                Wire looping = new Wire(proxy)) {
+            looping.send("EVAL 'while true do end' 0");
+            until(() -> {
+                try (Wire wire = new Wire(proxy)) {
+                    return wire.call("SCRIPT KILL").equals("+OK");
+                }
+            });
+            assertThat(looping.line()).contains("killed");
+        }
+    }
+
+    @Test
+    void aDrainClosesIdleConnectionsAndAwaitsReplies() throws Exception {
+        try (LocalDeployment redis = LocalRedis.standalone().start();
+                Proxy proxy = Proxy.start(settings(redis));
+                Wire idle = new Wire(proxy);
+                Wire blocked = new Wire(proxy)) {
+            idle.call("PING");
+            blocked.send("BLPOP jobs 0");
+            until(() -> info(redis.primary()).contains("blocked_clients:1"));
+            FutureTask<Boolean> drain = new FutureTask<>(() -> {
+                proxy.drain(Duration.ofMinutes(5));
+                return true;
+            });
+            new Thread(drain).start();
+
+            assertThat(idle.rest()).isEmpty();
+            assertThat(proxy.status().ready()).isFalse();
+            redis.primary().command("RPUSH", "jobs", "last");
+            assertThat(blocked.rest()).endsWith("last");
+            assertThat(drain.get(1, TimeUnit.MINUTES)).isTrue();
+        }
+    }
+}
