@@ -34,7 +34,12 @@ public enum CopyFault {
     KILL_MEMBER("a member killed with SIGKILL, and started again with its spool"),
     REPLACE_MEMBER("a member killed with SIGKILL, and started again with an empty spool"),
     FREEZE_MEMBER("a member frozen, then thawed"),
-    SUPERSEDE_MEMBER("a member frozen beyond its lease, and thawed after its successor has begun");
+    SUPERSEDE_MEMBER("a member frozen beyond its lease, and thawed after its successor has begun"),
+    /** Needs Valkey 9 or Redis 8.4, as do the next three. */
+    ATOMIC_SOURCE_MOVE("slots of the source moved by an atomic migration"),
+    CANCELLED_SOURCE_MOVE("an atomic migration in the source cancelled after its snapshot"),
+    ATOMIC_TARGET_MOVE("slots of the target moved by an atomic migration"),
+    CANCELLED_TARGET_MOVE("an atomic migration in the target cancelled after its snapshot");
 
     private static final String ALL_ID = "all";
     private static final String DEFAULTS_ID = "usual";
@@ -78,12 +83,15 @@ public enum CopyFault {
 
     /**
      * Reads a list such as {@code kill-copier,kill-source}, or {@code all}. In a list, {@code usual} stands for the default faults.
+     * Atomic migrations must be named, since they need a newer server.
      *
      * @throws IllegalArgumentException if a name is unknown; the message lists the known ones
      */
     public static Set<CopyFault> parse(String list) {
         if (list.strip().equals(ALL_ID)) {
-            return all();
+            Set<CopyFault> onAnyServer = all();
+            onAnyServer.removeAll(EnumSet.range(ATOMIC_SOURCE_MOVE, CANCELLED_TARGET_MOVE));
+            return onAnyServer;
         }
         Set<CopyFault> faults = EnumSet.noneOf(CopyFault.class);
         for (String id : list.split(",", -1)) {

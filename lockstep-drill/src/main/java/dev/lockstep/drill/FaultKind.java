@@ -43,7 +43,10 @@ public enum FaultKind {
     LOSE_WRITES("killed 300 ms after its replicas had stopped following, back after the failover"),
     GUARDED_EMPTY_PRIMARY("killed and started again without its data, through the guard"),
     UNGUARDED_EMPTY_PRIMARY("killed and started again without its data, and without the guard"),
-    PAUSE_APP("frozen as by a garbage collection, then thawed");
+    PAUSE_APP("frozen as by a garbage collection, then thawed"),
+    /** Needs Valkey 9 or Redis 8.4, as does the next. */
+    ATOMIC_MOVE("moved to another shard by an atomic migration"),
+    CANCELLED_MOVE("copied to another shard by an atomic migration, which is then cancelled");
 
     private final String description;
 
@@ -62,12 +65,13 @@ public enum FaultKind {
     }
 
     /**
-     * Every fault that applies to the topology, except those that must be selected by name, such as the two that test the guard.
-     * {@link #PAUSE_APP} is also left out: it targets the application, and only a {@link Drill} supports it.
+     * Every fault that applies to the topology, except those that must be selected by name, such as the two that test the guard, and
+     * those that need a newer server. {@link #PAUSE_APP} is also left out: it targets the application, and only a {@link Drill} supports it.
      */
     public static Set<FaultKind> all(DrillSettings.Topology topology) {
         Set<FaultKind> kinds = applicableTo(topology);
-        kinds.removeIf(kind -> FaultTable.of(kind).has(Trait.CLIENT_DRILL_ONLY));
+        kinds.removeIf(kind -> FaultTable.of(kind).has(Trait.CLIENT_DRILL_ONLY)
+                || FaultTable.of(kind).has(Trait.ATOMIC_MIGRATION));
         return kinds;
     }
 

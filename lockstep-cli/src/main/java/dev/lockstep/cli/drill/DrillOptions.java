@@ -129,7 +129,7 @@ final class DrillOptions {
             description =
                     "The faults to draw from, separated by commas; default all. With --workload sync the default is usual:"
                             + " all but empty-source and exchange-source; with --workload database all that strike a primary"
-                            + " or move slots. An unknown name prints the list.",
+                            + " or move slots. Atomic and cancelled moves must be named. An unknown name prints the list.",
             order = 3)
     private @Nullable String faults;
 

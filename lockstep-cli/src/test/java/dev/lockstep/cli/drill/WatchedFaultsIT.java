@@ -89,9 +89,15 @@ class WatchedFaultsIT {
             String name = topology.id() + " " + kind.id();
             if (FaultTable.of(kind).appliesTo(topology)
                     && kind != FaultKind.PAUSE_APP
+                    && (!FaultTable.of(kind).has(FaultTable.Trait.ATOMIC_MIGRATION)
+                            || LocalRedis.cluster().supportsAtomicMigration())
                     && name.matches(System.getProperty("lockstep.faults", ".*"))) {
                 try (DrilledServers servers = DrilledServers.start(
-                        topology, bin.isEmpty() ? null : Path.of(bin), System::nanoTime, new DrillListener() {})) {
+                        topology,
+                        Set.of(kind),
+                        bin.isEmpty() ? null : Path.of(bin),
+                        System::nanoTime,
+                        new DrillListener() {})) {
                     String uri = topology == DrillSettings.Topology.ENDPOINT
                             ? servers.openEndpoints(DrillEndpoint.USUAL).get(0)
                             : servers.deployment().uri();

@@ -128,6 +128,7 @@ public final class CopyExecution implements AutoCloseable {
                 false,
                 plan.distances().target(),
                 settings.serverBin(),
+                plan.has(CopyFaultTable.Trait.ATOMIC_MIGRATION),
                 null));
         try (CopySource source = new CopySource(plan, settings, new Waiter(System::nanoTime));
                 CopySide target = Waiter.join(targetStartup)) {

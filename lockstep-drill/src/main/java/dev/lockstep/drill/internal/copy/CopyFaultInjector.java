@@ -7,6 +7,7 @@ import dev.lockstep.drill.internal.copy.CopyPlan.PlannedFault;
 import dev.lockstep.drill.internal.faults.SlotOwners;
 import dev.lockstep.drill.internal.faults.Waiter;
 import dev.lockstep.drill.internal.report.Formats;
+import dev.lockstep.local.AtomicMigration;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.SyncProgress;
@@ -16,6 +17,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Injects and heals the faults of a copy drill: the fault-injection test of {@code sync}, which copies a source Redis deployment to a
@@ -303,7 +305,11 @@ final class CopyFaultInjector {
     }
 
     /** Slots that go from one primary to another. */
-    record Move(LocalServer from, LocalServer to, List<Integer> slots) {}
+    record Move(LocalServer from, LocalServer to, List<Integer> slots) {
+        String describe(CopySide side) {
+            return slots.size() + " slots of " + side.label(from) + " to " + to.name();
+        }
+    }
 
     /**
      * Chooses two different primaries and the slots to move: busy slots if the side refuses PSYNC (has restrictions), otherwise a range.
@@ -322,8 +328,7 @@ final class CopyFaultInjector {
                 side.deployment()
                         .moveSlots(move.from(), move.to(), move.slots())
                         .run();
-                return move.slots().size() + " slots of " + side.label(move.from()) + " to "
-                        + move.to().name();
+                return move.describe(side);
             } catch (LocalRedisException e) {
                 if (attempt == MAX_MOVE_ATTEMPTS) {
                     throw e;
@@ -331,5 +336,23 @@ final class CopyFaultInjector {
                 TimeUnit.MILLISECONDS.sleep(MOVE_RETRY_DELAY_MILLIS);
             }
         }
+    }
+
+    /** Holds an atomic migration for the fault's duration, and ends it. It includes busy slots, so that it has writes to stream. */
+    static String migrateSlots(CopySide side, PlannedFault planned, Consumer<AtomicMigration> end)
+            throws InterruptedException {
+        Move range = chooseMove(side, planned.selector());
+        int[] ownerPorts = SlotOwners.ownerPorts(range.from());
+        List<Integer> slots = Stream.concat(range.slots().stream(), busySlots(range.from()).stream())
+                .filter(slot -> ownerPorts[slot] == range.from().port())
+                .distinct()
+                .toList();
+        AtomicMigration migration = side.deployment()
+                .moveSlots(range.from(), range.to(), slots)
+                .atomically()
+                .startHeld();
+        TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
+        end.accept(migration);
+        return new Move(range.from(), range.to(), slots).describe(side);
     }
 }

@@ -15,8 +15,8 @@ public final class CopyFaultRequirements {
     public static boolean isApplicable(CopyFault fault, Kind from, Kind to) {
         return switch (fault) {
             case LOSE_SOURCE -> from != Kind.STANDALONE;
-            case MOVE_TARGET_SLOTS -> to == Kind.CLUSTER;
-            case MOVE_SOURCE_SLOTS -> from == Kind.CLUSTER;
+            case MOVE_TARGET_SLOTS, ATOMIC_TARGET_MOVE, CANCELLED_TARGET_MOVE -> to == Kind.CLUSTER;
+            case MOVE_SOURCE_SLOTS, ATOMIC_SOURCE_MOVE, CANCELLED_SOURCE_MOVE -> from == Kind.CLUSTER;
             default -> true;
         };
     }

@@ -6,7 +6,10 @@ import static dev.lockstep.drill.internal.faults.DurationRange.millis;
 import dev.lockstep.drill.CopyFault;
 import dev.lockstep.drill.internal.copy.CopyPlan.PlannedFault;
 import dev.lockstep.drill.internal.faults.DurationRange;
+import dev.lockstep.local.AtomicMigration;
 import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Function;
 
 /**
  * Defines each fault of the copy drill: its range of durations, the action that injects and heals it, and its traits. That drill is a
@@ -32,6 +35,8 @@ final class CopyFaultTable {
         NEEDS_LIVE_COPY,
         /** The fault cuts connections between the source's servers, which must therefore run behind proxies. */
         CUTS_LINKS,
+        /** The servers must support atomic slot migration. */
+        ATOMIC_MIGRATION,
         /** The fault targets one member (one of several copier processes), while other faults continue. */
         TARGETS_MEMBER
     }
@@ -81,6 +86,10 @@ final class CopyFaultTable {
             case MOVE_SOURCE_SLOTS ->
                 row(NO_TIME, (injector, planned) -> injector.moveSlots(injector.source(), planned.selector()))
                         .with(Trait.NEEDS_LIVE_COPY);
+            case ATOMIC_SOURCE_MOVE -> migration(CopyFaultInjector::source, AtomicMigration::complete);
+            case CANCELLED_SOURCE_MOVE -> migration(CopyFaultInjector::source, AtomicMigration::cancel);
+            case ATOMIC_TARGET_MOVE -> migration(CopyFaultInjector::target, AtomicMigration::complete);
+            case CANCELLED_TARGET_MOVE -> migration(CopyFaultInjector::target, AtomicMigration::cancel);
             case REWIND_SOURCE -> row(NO_TIME, CopyFaultInjector::rewindSource).with(Trait.LOSES_WRITES);
             case EMPTY_SOURCE ->
                 row(millis(1_000, 5_000), CopyFaultInjector::emptySourcePrimary)
@@ -119,6 +128,13 @@ final class CopyFaultTable {
                                 (injector, planned) -> injector.memberFaults().supersede(planned))
                         .with(Trait.TARGETS_MEMBER);
         };
+    }
+
+    private static Row migration(Function<CopyFaultInjector, CopySide> side, Consumer<AtomicMigration> end) {
+        return row(
+                        millis(200, 3_000),
+                        (injector, planned) -> CopyFaultInjector.migrateSlots(side.apply(injector), planned, end))
+                .with(Trait.NEEDS_LIVE_COPY, Trait.ATOMIC_MIGRATION);
     }
 
     private static Row row(DurationRange durationRange, Action action) {

@@ -1,6 +1,7 @@
 package dev.lockstep.drill.internal.copy;
 
 import dev.lockstep.drill.CopyDrillSettings.Kind;
+import dev.lockstep.drill.internal.faults.DrilledServers;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
@@ -59,6 +60,7 @@ final class CopySide implements AutoCloseable {
             boolean proxied,
             Duration roundTrip,
             @Nullable Path serverBin,
+            boolean migratesAtomically,
             @Nullable SourceWithoutPsync restrictions) {
         LocalRedis builder = switch (kind) {
             case STANDALONE -> LocalRedis.standalone();
@@ -69,6 +71,9 @@ final class CopySide implements AutoCloseable {
         builder.password(PASSWORD).links(proxied || !roundTrip.isZero());
         if (serverBin != null) {
             builder.serverBin(serverBin);
+        }
+        if (migratesAtomically) {
+            DrilledServers.enableAtomicMigration(builder);
         }
         if (restrictions != null) {
             restrictions.configure(builder, PASSWORD);

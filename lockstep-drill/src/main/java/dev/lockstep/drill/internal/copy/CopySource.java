@@ -55,6 +55,7 @@ final class CopySource implements AutoCloseable {
                 plan.has(Trait.CUTS_LINKS),
                 plan.distances().source(),
                 settings.serverBin(),
+                plan.has(Trait.ATOMIC_MIGRATION),
                 plan.restrictions());
         try {
             CopyWorkload workload = new CopyWorkload(

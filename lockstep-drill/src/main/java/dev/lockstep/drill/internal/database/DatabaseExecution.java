@@ -104,8 +104,8 @@ public final class DatabaseExecution implements AutoCloseable {
         LoggerFactory.getILoggerFactory(); // SLF4J warns if two threads initialize it at once
         CompletableFuture<DrillDatabase> databaseStartup =
                 CompletableFuture.supplyAsync(() -> DrillDatabase.start(settings.database(), cachesUnderTest));
-        try (DrilledServers servers =
-                        DrilledServers.start(settings.topology(), settings.serverBin(), System::nanoTime, listener);
+        try (DrilledServers servers = DrilledServers.start(
+                        settings.topology(), settings.faults(), settings.serverBin(), System::nanoTime, listener);
                 DatabaseExecution execution = new DatabaseExecution(
                         settings, cachesUnderTest, listener, servers, Waiter.join(databaseStartup))) {
             return execution.execute();

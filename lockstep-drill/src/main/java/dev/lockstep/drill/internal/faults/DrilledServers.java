@@ -8,6 +8,7 @@ import dev.lockstep.drill.NodeLane;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalProcess;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -75,11 +76,18 @@ public final class DrilledServers implements AutoCloseable {
 
     /** @param serverBin null for the bundled server */
     public static DrilledServers start(
-            DrillSettings.Topology topology, @Nullable Path serverBin, LongSupplier nanoTime, DrillListener listener) {
+            DrillSettings.Topology topology,
+            Set<FaultKind> faults,
+            @Nullable Path serverBin,
+            LongSupplier nanoTime,
+            DrillListener listener) {
         // links(true) puts a proxy in front of each server, so that faults can cut or delay its traffic.
         LocalRedis builder = builderFor(topology).password(PASSWORD).links(true);
         if (serverBin != null) {
             builder.serverBin(serverBin);
+        }
+        if (faults.stream().anyMatch(kind -> FaultTable.of(kind).has(FaultTable.Trait.ATOMIC_MIGRATION))) {
+            enableAtomicMigration(builder);
         }
         LocalDeployment deployment = builder.start();
         try {
@@ -88,6 +96,15 @@ public final class DrilledServers implements AutoCloseable {
             deployment.close();
             throw e;
         }
+    }
+
+    /** Lets faults hold an atomic slot migration. Throws if the plan's server has none. */
+    public static void enableAtomicMigration(LocalRedis plan) {
+        if (!plan.supportsAtomicMigration()) {
+            throw new LocalRedisException(
+                    "Atomic and cancelled moves need Valkey 9 or Redis 8.4. Name such a server with --server-bin");
+        }
+        plan.config("enable-debug-command", "local");
     }
 
     private static LocalRedis builderFor(DrillSettings.Topology topology) {

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 
 /**
  * Defines each kind of fault that a drill (a fault-injection test) can inject into local Redis servers: its target, its duration, how it is
@@ -26,7 +27,7 @@ import java.util.concurrent.locks.LockSupport;
  * <ul>
  *   <li>{@code --faults} accepts its id, and the reports use its texts.
  *   <li>It does not become a default fault, so every seed keeps its schedule.
- *   <li>It joins {@code --faults all} and the database drill, unless it is {@code CLIENT_DRILL_ONLY}.
+ *   <li>It joins {@code --faults all} and the database drill, unless a trait says otherwise.
  *   <li>Schedules and checkers know a fault only by its traits, so list all that apply. A fault without traits can be overlapped in its
  *       shard only by a {@code COMPANION} fault or a slot move.
  * </ul>
@@ -82,6 +83,8 @@ public final class FaultTable {
         EXCLUSIVE,
         /** Only a cluster can have the fault. */
         CLUSTER_ONLY,
+        /** The servers must support atomic slot migration, so {@link FaultKind#all} leaves the fault out. */
+        ATOMIC_MIGRATION,
         /** Only the client's drill takes the fault, and {@link FaultKind#all} leaves it out. */
         CLIENT_DRILL_ONLY
     }
@@ -212,7 +215,15 @@ public final class FaultTable {
                                 Trait.OLD_PRIMARY_LIVES,
                                 Trait.CLUSTER_ONLY);
             case MOVE_SLOTS ->
-                row("slots moved", Target.SLOTS, NO_TIME, FaultTable::moveSlots).with(Trait.CLUSTER_ONLY);
+                row("slots moved", Target.SLOTS, NO_TIME, run -> moveSlots(run, SlotMover::moveKeyByKey))
+                        .with(Trait.CLUSTER_ONLY);
+            case ATOMIC_MOVE ->
+                row("slots moved atomically", Target.SLOTS, NO_TIME, run -> moveSlots(run, SlotMover::moveAtomically))
+                        .with(Trait.CLUSTER_ONLY, Trait.ATOMIC_MIGRATION);
+            // Exclusive, because Redis would retry and complete the migration after a failover of its source.
+            case CANCELLED_MOVE ->
+                row("slot move cancelled", Target.SLOTS, NO_TIME, run -> moveSlots(run, SlotMover::startAndCancel))
+                        .with(Trait.CLUSTER_ONLY, Trait.ATOMIC_MIGRATION, Trait.EXCLUSIVE);
             case SWALLOW_APP_PRIMARY ->
                 row("connections silent", Target.PRIMARY, FEW_SECONDS, FaultTable::holdClients)
                         .with(Trait.SPARES_REPLICAS);
@@ -281,10 +292,10 @@ public final class FaultTable {
         });
     }
 
-    private static Runnable moveSlots(FaultRun run) {
+    private static Runnable moveSlots(FaultRun run, Consumer<SlotMover> action) {
         SlotMover mover = new SlotMover(run.context(), run.fault());
         run.setTargetName(mover.name());
-        return run.inBackground(mover::run);
+        return run.inBackground(() -> action.accept(mover));
     }
 
     /** Cuts the links between the target servers and all other servers. Clients still reach both sides. */

@@ -340,7 +340,7 @@ public record Schedule(List<Step> steps, Duration length) {
     }
 
     private static boolean movesSlots(Fault fault) {
-        return fault.kind() == FaultKind.MOVE_SLOTS;
+        return fault.definition().target() == Target.SLOTS;
     }
 
     private static boolean targetsPrimary(Fault fault) {

@@ -1,12 +1,17 @@
 package dev.lockstep.drill.internal.faults;
 
+import dev.lockstep.drill.FaultKind;
+import dev.lockstep.local.AtomicMigration;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
 import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Moves slots with the workload's keys from one shard of a cluster to another. If a node dies meanwhile, the move continues with the
@@ -20,9 +25,16 @@ public final class SlotMover {
 
     private static final long RETRY_DELAY_NANOS = 200_000_000;
     private static final int MAX_ATTEMPTS = 300;
+    private static final int MAX_HOLD_MILLIS = 1_000;
 
     private final FaultContext context;
     private final SlotPlacement.Move move;
+    private final List<Integer> slots;
+
+    /** How long an atomic migration streams writes after its snapshot. */
+    private final long holdNanos;
+
+    private @Nullable AtomicMigration lastMigration;
 
     SlotMover(FaultContext context, Fault fault) {
         this.context = context;
@@ -30,16 +42,20 @@ public final class SlotMover {
         int from = fault.shard(shards);
         // The end time is Long.MAX_VALUE until the move completes.
         this.move = new SlotPlacement.Move(
-                chooseSlots(from, fault.selector()),
+                chooseSlots(context, from, fault.selector()),
                 from,
                 fault.destinationShard(shards),
                 context.nanoClock().getAsLong(),
                 Long.MAX_VALUE);
-        context.placement().recordMoveStarted(move);
+        this.slots = move.slots().stream().sorted().toList();
+        this.holdNanos = TimeUnit.MILLISECONDS.toNanos(fault.selector() % MAX_HOLD_MILLIS);
+        if (fault.kind() != FaultKind.CANCELLED_MOVE) {
+            context.placement().recordMoveStarted(move);
+        }
     }
 
     /** Chooses every second slot of the shard that holds workload keys, with its neighbours, until about {@link #MAX_SLOTS} are chosen. */
-    private Set<Integer> chooseSlots(int from, int selector) {
+    private static Set<Integer> chooseSlots(FaultContext context, int from, int selector) {
         BitSet owned = context.placement().ownedBy(from);
         List<Integer> withKeys =
                 context.keySlots().stream().filter(owned::get).sorted().toList();
@@ -52,7 +68,7 @@ public final class SlotMover {
                 }
             }
         }
-        return slots;
+        return slots.isEmpty() ? Set.of(owned.nextSetBit(0)) : slots;
     }
 
     /** The name of the move in a report. */
@@ -60,17 +76,55 @@ public final class SlotMover {
         return move.slots().size() + " slots of shard " + (move.fromShard() + 1);
     }
 
+    /** Starts the migration again if another fault aborts it. */
+    void moveAtomically() {
+        retry(() -> {
+            if (lastMigration != null) {
+                lastMigration.cancel();
+                lastMigration = null;
+            }
+            LocalServer owner = context.deployment().primary(slots.get(0));
+            if (context.observed().shardOf(owner.name()) == move.fromShard()) {
+                startAndHold(owner).complete();
+            }
+            return true;
+        });
+        moveKeyByKey(); // finds nothing to move, unless the destination failed over during the handoff
+    }
+
+    void startAndCancel() {
+        startAndHold(context.primary(move.fromShard())).cancel();
+    }
+
+    private AtomicMigration startAndHold(LocalServer from) {
+        AtomicMigration migration = context.deployment()
+                .moveSlots(from, context.primary(move.toShard()), slots)
+                .atomically();
+        lastMigration = migration;
+        migration.startHeld();
+        LockSupport.parkNanos(holdNanos);
+        return migration;
+    }
+
     /** Moves the slots, and returns when all have arrived. */
-    void run() {
-        List<Integer> slots = move.slots().stream().sorted().toList();
+    void moveKeyByKey() {
+        retry(() -> {
+            LocalServer from = context.primary(move.fromShard());
+            LocalServer to = context.primary(move.toShard());
+            boolean arrived = reclaimStraySlots(from, to)
+                    && context.deployment().moveSlots(from, to, slots).run();
+            if (arrived) {
+                context.placement()
+                        .recordMoveCompleted(move, context.nanoClock().getAsLong());
+            }
+            return arrived;
+        });
+    }
+
+    private static void retry(BooleanSupplier step) {
         for (int attempt = 1; !Thread.currentThread().isInterrupted(); attempt++) {
             try {
-                LocalServer from = context.primary(move.fromShard());
-                LocalServer to = context.primary(move.toShard());
-                if (reclaimStraySlots(slots, from, to)
-                        && context.deployment().moveSlots(from, to, slots).run()) {
-                    context.placement()
-                            .recordMoveCompleted(move, context.nanoClock().getAsLong());
+                if (step.getAsBoolean()) {
                     return;
                 }
             } catch (LocalRedisException e) {
@@ -88,7 +142,7 @@ public final class SlotMover {
      * <p>The third node is a former destination primary that died before its replica learned of the new slots. It restarts as the primary
      * of just those slots. Once it loses them, it becomes a replica of the node that replaced it.
      */
-    private boolean reclaimStraySlots(List<Integer> slots, LocalServer from, LocalServer to) {
+    private boolean reclaimStraySlots(LocalServer from, LocalServer to) {
         int[] ports = SlotOwners.ownerPorts(to);
         for (LocalServer node : context.deployment().dataNodes()) {
             List<Integer> owned =

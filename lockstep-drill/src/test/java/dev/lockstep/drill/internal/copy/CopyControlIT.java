@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 class CopyControlIT {
 
     private static CopySide side(String name) {
-        return CopySide.start(name, STANDALONE, 1, false, Duration.ZERO, DrillFixtures.serverBin(), null);
+        return CopySide.start(name, STANDALONE, 1, false, Duration.ZERO, DrillFixtures.serverBin(), false, null);
     }
 
     private static void write(LocalServer server, String... commands) {
@@ -92,8 +92,8 @@ class CopyControlIT {
 
     @Test
     void aDoubledPushIsFoundThoughTheListIsRightAgainAtTheEnd() {
-        try (CopySide target =
-                        CopySide.start("target", CLUSTER, 3, false, Duration.ZERO, DrillFixtures.serverBin(), null);
+        try (CopySide target = CopySide.start(
+                        "target", CLUSTER, 3, false, Duration.ZERO, DrillFixtures.serverBin(), false, null);
                 ListDuplicateMonitor reader = new ListDuplicateMonitor(target)) {
             List<String> lists = CopyWorkload.clusterListKeys();
             LocalServer node = target.deployment().primary(SlotHash.getSlot(lists.get(0)));

@@ -27,7 +27,7 @@ class KeywiseControlIT {
         Waiter waiter = new Waiter(System::nanoTime);
         try (CopySource source = new CopySource(CopyPlan.of(settings), settings, waiter);
                 CopySide target = CopySide.start(
-                        "target", Kind.STANDALONE, 1, false, Duration.ZERO, DrillFixtures.serverBin(), null)) {
+                        "target", Kind.STANDALONE, 1, false, Duration.ZERO, DrillFixtures.serverBin(), false, null)) {
             KnownValueMonitor knownValues = Objects.requireNonNull(source.valueMonitor());
             LocalServer server = target.deployment().primary();
             knownValues.nextWrite();
@@ -51,8 +51,8 @@ class KeywiseControlIT {
 
     @Test
     void theComparisonTellsDatabasesApart() {
-        try (CopySide side =
-                CopySide.start("source", Kind.STANDALONE, 1, false, Duration.ZERO, DrillFixtures.serverBin(), null)) {
+        try (CopySide side = CopySide.start(
+                "source", Kind.STANDALONE, 1, false, Duration.ZERO, DrillFixtures.serverBin(), false, null)) {
             LocalServer server = side.deployment().primary();
             server.command("SET", "key", "value");
             server.command("COPY", "key", "key", "DB", "1");
