@@ -98,6 +98,21 @@ class FollowIT {
     }
 
     @Test
+    @Tag("long")
+    void anotherCacheLeavesTheFirstOneWarm() throws SQLException {
+        try (FollowingPod pod = pod()) {
+            ReadThrough<String, String> prices = pod.following("prices", "product(id)", PRICE);
+            fill(prices, "1");
+
+            pod.following("rates", "currency(id)", "select rate from currency where id = %s");
+            awaitReadersOfLog(1);
+            FollowingPod.awaitNewProof(prices);
+
+            assertThat(prices.peek("1").isFound()).isTrue();
+        }
+    }
+
+    @Test
     @Tag("full")
     void twoOfThreeFollowAndARollingRestartLeavesTheCacheWarm() throws SQLException {
         Duration bound = Duration.ofSeconds(5);

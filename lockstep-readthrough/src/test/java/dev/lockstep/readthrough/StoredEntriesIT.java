@@ -78,6 +78,33 @@ class StoredEntriesIT {
         }
     }
 
+    @Tag("long")
+    @Test
+    void aFollowedCacheAcceptsStoredRowAndTableTokens() throws IOException, SQLException {
+        try (LocalDatabase server = TestDatabase.newServer();
+                LocalDeployment redis = LocalRedis.standalone().start()) {
+            assumeFalse(server.isMysql(), "the stored gate is that of a PostgreSQL database");
+            TestDatabase database =
+                    FollowingPod.databaseOn(server, "stored", "create table product (id int primary key, price int)");
+            FollowingPod.publish(database, "product");
+            try (FollowingPod later = new FollowingPod(redis.uri(), database.url)) {
+                restore("318f61c0", database, later.redis);
+                markGateAsOf(database);
+                later.redis
+                        .primary()
+                        .sync()
+                        .keys("*")
+                        .forEach(key -> later.redis.primary().sync().expire(key, FollowingPod.LONG_BOUND.dividedBy(2)));
+
+                ReadThrough<String, String> prices =
+                        later.following("prices", "product(id)", "select price from product where id = %s");
+
+                FollowingPod.awaitValue(prices, "01", "10");
+                FollowingPod.awaitValue(prices, "3 - 1", "20");
+            }
+        }
+    }
+
     /** PostgreSQL's gate is valid only until the server that wrote it stops, so the sample needs this server's mark. */
     private static void markGateAsOf(TestDatabase database) throws SQLException {
         GateTable gate = new GateTable(database.kind);

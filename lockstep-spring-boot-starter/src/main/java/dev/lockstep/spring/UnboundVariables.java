@@ -65,6 +65,13 @@ record UnboundVariables(List<Class<?>> types, Collection<String> settings, Unary
     private @Nullable String advice(List<String> words) {
         List<String> undashed =
                 settings.stream().map(name -> name.replace("-", "")).toList();
+        if (words.size() > 3
+                && words.get(0).equals("cache")
+                && List.of("follow", "database").contains(words.get(words.size() - 1))) {
+            return "A variable cannot name a cache that has an underscore. Set lockstep.cache.["
+                    + String.join("_", words.subList(1, words.size() - 1)) + "]." + words.get(words.size() - 1)
+                    + " in a file, or in SPRING_APPLICATION_JSON";
+        }
         if (undashed.contains(words.get(0))) {
             return words.size() == 1 ? null : propertyAdvice.apply("lockstep." + String.join(".", words));
         }

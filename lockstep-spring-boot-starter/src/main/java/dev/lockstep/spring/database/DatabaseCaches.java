@@ -152,7 +152,7 @@ final class DatabaseCaches
         properties.cache().forEach((pattern, settings) -> {
             String property = CacheNames.property("lockstep.cache", pattern);
             if (settings.database() == null) {
-                ineffective.put(property, property + ".database is not set");
+                ineffective.put(property, property + ".database is not set, and .follow names no table");
             } else if (settings.database() == Level.PREPARE
                     && !settings.follow().isEmpty()) {
                 ineffective.put(property + ".follow", "the cache is on prepare");
@@ -280,9 +280,11 @@ final class DatabaseCaches
         Set<String> annotated = operations.keySet();
         patternsWithoutAnnotation = patternsWithout(annotated);
         patternsWithoutCacheable = patternsWithout(AnnotatedNames.cacheableNames(operations));
+        SingletonSupplier<List<BeanMethod>> methods =
+                SingletonSupplier.of(() -> BeanMethod.allOf(beans).toList());
         for (CacheGroup group : groups.values()) {
             if (group.followedMethods != null) {
-                group.followedMethods.register(BeanMethod.allOf(beans));
+                group.followedMethods.register(methods.obtain().stream());
             }
             if (patternsWithoutAnnotation.contains(group.pattern) && !group.fillsOnPut()) {
                 log.warn(

@@ -95,6 +95,10 @@ final class Follower {
     private volatile boolean hasReceivedHeartbeat;
     private volatile boolean hasEnded;
 
+    // When the first heartbeat came back, and when the latest of those that came back was started.
+    private volatile long coveredSinceNanos;
+    private volatile long coveredUntilNanos;
+
     /** @param onEnded is called on the follower's thread */
     Follower(Dependencies dependencies, List<FollowedCache> caches, long heartbeatIntervalNanos, Runnable onEnded) {
         this.dependencies = dependencies;
@@ -122,6 +126,13 @@ final class Follower {
     /** Whether a heartbeat has come back, so that another attempt is likely to work too. */
     boolean hasReceivedHeartbeat() {
         return hasReceivedHeartbeat;
+    }
+
+    /** Whether this follower has extended the tokens to a time from which the other one has seen all changes. */
+    boolean overlaps(Follower successor) {
+        return hasReceivedHeartbeat
+                && successor.hasReceivedHeartbeat
+                && coveredUntilNanos - successor.coveredSinceNanos > 0;
     }
 
     private void run(Runnable onEnded) {
@@ -189,8 +200,12 @@ final class Follower {
             for (long token : batch.heartbeats()) {
                 Heartbeat heartbeat = pendingHeartbeats.remove(token); // null for another follower's heartbeat
                 if (heartbeat != null) {
-                    hasReceivedHeartbeat = true;
                     followedByName.values().forEach(cache -> extendGenerations(cache, heartbeat));
+                    if (!hasReceivedHeartbeat) {
+                        coveredSinceNanos = nanoClock.getAsLong();
+                    }
+                    coveredUntilNanos = heartbeat.startNanos;
+                    hasReceivedHeartbeat = true;
                 }
             }
             // Check the oldest pending heartbeat for a timeout.

@@ -55,6 +55,10 @@ public final class FollowerSupervisor {
 
     // These fields are confined to the supervisor thread.
     private @Nullable Follower follower;
+
+    /** The follower of fewer caches. It runs until the new one can extend its tokens, since a gap would empty those caches. */
+    private @Nullable Follower predecessor;
+
     private long backoffNanos;
     private long retryAtNanos;
 
@@ -203,6 +207,10 @@ public final class FollowerSupervisor {
                 election.resign(); // another process may do better
             }
         }
+        if (predecessor != null && (follower == null || predecessor.hasEnded() || predecessor.overlaps(follower))) {
+            stopPredecessor();
+        }
+
         if (currentCaches.isEmpty() || nowNanos - retryAtNanos < 0) {
             return;
         }
@@ -213,11 +221,13 @@ public final class FollowerSupervisor {
                 .toList()
                 .toString());
         boolean isElected = election.acquireOrRenew(group);
-        // A follower's set of caches is fixed, so restart it if a cache was added.
-        if (!isElected || (follower != null && !follower.caches().equals(currentCaches))) {
-            stopFollower();
+        // A follower's set of caches is fixed, so replace it if a cache was added.
+        if (predecessor == null && follower != null && !follower.caches().equals(currentCaches)) {
+            predecessor = follower;
+            follower = null;
         }
         if (!isElected) {
+            stopFollower();
             currentCaches.forEach(FollowedCache::onNotElected);
         } else if (follower == null && !closed) {
             log.debug("Starting the log follower for {} caches", currentCaches.size());
@@ -225,7 +235,16 @@ public final class FollowerSupervisor {
         }
     }
 
+    private void stopPredecessor() throws InterruptedException {
+        Follower replaced = predecessor;
+        predecessor = null;
+        if (replaced != null) {
+            replaced.stop();
+        }
+    }
+
     private void stopFollower() throws InterruptedException {
+        stopPredecessor();
         Follower running = follower;
         follower = null;
         if (running != null) {

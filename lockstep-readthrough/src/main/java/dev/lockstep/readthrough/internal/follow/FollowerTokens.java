@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Entries also carry the <em>proof token</em>, which expires within the staleness bound unless a follower extends it. Its key has a hash
  * of the rules and column kinds, so only a follower that computes the same names extends it.
  *
- * <p>A <em>basic</em> cache has only rules that the followers of every release understand. There, an entry under a canonical key carries
+ * <p>A <em>legacy-compatible</em> cache has only rules that the followers of every release understand. There, an entry under a canonical key carries
  * none of these tokens, and the generation tokens of the default namespace serve as its proof.
  */
 public final class FollowerTokens {
@@ -44,7 +44,7 @@ public final class FollowerTokens {
     private final Keyspace root;
     private final String keyPrefix;
     private final String encodedCatalog;
-    private final boolean isBasic;
+    private final boolean isLegacyCompatible;
     private final GenerationPolicy longLived;
     private final GenerationPolicy rowPolicy;
     private final ParentToken proof;
@@ -64,7 +64,8 @@ public final class FollowerTokens {
         this.root = root;
         keyPrefix = "lockstep:cache:" + root.namespace();
         encodedCatalog = catalog.encode();
-        isBasic = IntStream.range(0, rules.size()).allMatch(i -> RowNamer.isBasic(rules.get(i), kinds.get(i)));
+        isLegacyCompatible =
+                IntStream.range(0, rules.size()).allMatch(i -> RowNamer.isLegacyCompatible(rules.get(i), kinds.get(i)));
         longLived = GenerationPolicy.forExpiry(config.expiryMillis());
         rowPolicy = new GenerationPolicy("", config.maxLoadMillis());
         proof = new ParentToken(
@@ -93,7 +94,7 @@ public final class FollowerTokens {
 
     /** The keys that a follower extends with each heartbeat, and deletes to clear the cache. */
     List<RedisKey> proofKeys() {
-        List<RedisKey> keys = new ArrayList<>(isBasic ? root.generationKeys() : List.of());
+        List<RedisKey> keys = new ArrayList<>(isLegacyCompatible ? root.generationKeys() : List.of());
         keys.add(proof.key());
         return keys;
     }
@@ -136,7 +137,7 @@ public final class FollowerTokens {
                 }
             }
         }
-        if (isBasic && inDefaultNamespace && tokens.isEmpty()) {
+        if (isLegacyCompatible && inDefaultNamespace && tokens.isEmpty()) {
             return keyspace;
         }
         tokens.add(proof);

@@ -29,7 +29,7 @@ public enum KeyKind {
     /** Case- and accent-insensitive Unicode. Accented Latin-1 letters and Han characters have a canonical form too. */
     FOLDED_UNICODE,
     /** The part of a schema's or table's name that identifies a tenant. Ignores case, punctuation and leading zeros. */
-    NAME,
+    TENANT_NAME,
     /** Any other type or collation. All values count as equal. */
     OPAQUE;
 
@@ -42,7 +42,7 @@ public enum KeyKind {
             "aaaaaa ceeeeiiii nooooo  uuuuy  aaaaaa ceeeeiiii nooooo  uuuuy y";
 
     /** Whether the followers of every release understand such a column. */
-    boolean isBasic() {
+    boolean isLegacyCompatible() {
         return this == INTEGER || this == UUID || this == TEXT || this == PADDED_TEXT;
     }
 
@@ -65,7 +65,7 @@ public enum KeyKind {
             // MySQL compares text with a number as numbers, so 17 finds '017' and '17b'.
             return switch (this) {
                 case INTEGER, DECIMAL, TEXT -> value.toString();
-                case NAME -> canonicalizeText(value.toString());
+                case TENANT_NAME -> canonicalizeText(value.toString());
                 default -> null;
             };
         }
@@ -88,7 +88,7 @@ public enum KeyKind {
             case TEXT, OPAQUE -> text;
             case PADDED_TEXT, CHAR -> stripTrailingSpaces(text);
             case FOLDED_ASCII, FOLDED_UNICODE -> fold(stripTrailingSpaces(text));
-            case NAME -> IGNORED_IN_NAMES.matcher(text).replaceAll("").toLowerCase(Locale.ROOT);
+            case TENANT_NAME -> IGNORED_IN_NAMES.matcher(text).replaceAll("").toLowerCase(Locale.ROOT);
         };
     }
 

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -17,7 +18,8 @@ final class PgOutputDecoder {
     private final Map<Integer, List<PostgresTables.Dependency>> dependenciesByOid;
 
     private final ChangeBuffer buffer;
-    private final Map<Integer, List<String>> columnNamesByOid = new HashMap<>();
+    /** For each table, the positions of each dependency's columns in its rows; -1 for a missing column. */
+    private final Map<Integer, List<List<Integer>>> keyIndexesByOid = new HashMap<>();
 
     PgOutputDecoder(Map<Integer, List<PostgresTables.Dependency>> dependenciesByOid, ChangeBuffer buffer) {
         this.dependenciesByOid = dependenciesByOid;
@@ -55,21 +57,27 @@ final class PgOutputDecoder {
             names.add(readCString(message));
             message.getLong(); // its type
         }
-        columnNamesByOid.put(tableOid, names);
+        keyIndexesByOid.put(tableOid, keyIndexes(tableOid, names));
+    }
+
+    private List<List<Integer>> keyIndexes(int tableOid, List<String> columnNames) {
+        return dependenciesByOid.getOrDefault(tableOid, List.of()).stream()
+                .map(dependency ->
+                        dependency.columns().stream().map(columnNames::indexOf).toList())
+                .toList();
     }
 
     private void decodeRowChange(ByteBuffer message) {
         int tableOid = message.getInt();
+        Iterator<List<Integer>> allKeyIndexes = keyIndexesByOid
+                .computeIfAbsent(tableOid, oid -> keyIndexes(oid, List.of()))
+                .iterator();
         for (PostgresTables.Dependency dependency : dependenciesByOid.getOrDefault(tableOid, List.of())) {
+            List<Integer> keyIndexes = allKeyIndexes.next();
             RowInvalidation invalidation = dependency.invalidation();
             if (invalidation == null) {
                 buffer.addClear(dependency.cache(), ClearCause.TABLE, dependency.table());
-            } else if (!readKeys(
-                    message.duplicate(),
-                    dependency.columns().stream()
-                            .map(columnNamesByOid.getOrDefault(tableOid, List.of())::indexOf)
-                            .toList(),
-                    invalidation)) {
+            } else if (!readKeys(message.duplicate(), keyIndexes, invalidation)) {
                 buffer.addClear(
                         dependency.cache(),
                         ClearCause.NO_KEYS,

@@ -32,12 +32,12 @@ public final class RowNamer {
         prefixFormat = prefix == null ? null : prefix.withoutTrailingColons();
         keyFormat = Objects.requireNonNull(rule.key());
         Iterator<KeyKind> columns = columnKinds.iterator();
-        rule.variables().forEach(variable -> kinds.add(variable.isPattern() ? KeyKind.NAME : columns.next()));
+        rule.variables().forEach(variable -> kinds.add(variable.isPattern() ? KeyKind.TENANT_NAME : columns.next()));
     }
 
     /** Whether the followers of every release understand this rule over columns of these kinds. */
-    public static boolean isBasic(Rule rule, List<KeyKind> columnKinds) {
-        return rule.isBasic() && columnKinds.stream().allMatch(KeyKind::isBasic);
+    public static boolean isLegacyCompatible(Rule rule, List<KeyKind> columnKinds) {
+        return rule.isLegacyCompatible() && columnKinds.stream().allMatch(KeyKind::isLegacyCompatible);
     }
 
     /**
@@ -50,7 +50,7 @@ public final class RowNamer {
         List<List<String>> readings = new ArrayList<>(List.of(new ArrayList<>()));
         int column = 0;
         for (KeyKind kind : kinds) {
-            String value = kind == KeyKind.NAME ? wildcard : columnValues.get(column++);
+            String value = kind == KeyKind.TENANT_NAME ? wildcard : columnValues.get(column++);
             String canonical = kind.canonicalize(value);
             if (canonical == null) {
                 return value == null ? List.of() : null;
@@ -128,7 +128,7 @@ public final class RowNamer {
             if (canonical == null) {
                 return !kinds.get(i).isText();
             }
-            if (kinds.get(i) == KeyKind.NAME && !tenants.contains(canonical)) {
+            if (kinds.get(i) == KeyKind.TENANT_NAME && !tenants.contains(canonical)) {
                 return false;
             }
             canonicalValues.add(canonical);

@@ -33,7 +33,7 @@ public record Rule(
     }
 
     /** Whether this is {@code table(column)} or {@code table(*)}, the forms that every release understands. */
-    boolean isBasic() {
+    boolean isLegacyCompatible() {
         return !isPattern() && prefix == null && (key == null || key.isBareColumn());
     }
 
@@ -56,7 +56,7 @@ public record Rule(
     /** A text that is equal for rules that differ only in the case of names. */
     public String normalized() {
         String lowerCase = toString().toLowerCase(Locale.ROOT);
-        return key == null || isBasic()
+        return key == null || isLegacyCompatible()
                 ? lowerCase
                 : lowerCase + key.literals() + (prefix == null ? "" : prefix.literals());
     }

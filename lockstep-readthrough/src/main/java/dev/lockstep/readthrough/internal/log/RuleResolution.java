@@ -99,7 +99,7 @@ final class RuleResolution {
     /** @param wildcard the part of the table's name that the rule's pattern has matched */
     RowInvalidation addTable(Rule rule, RowNamer namer, String wildcard) {
         if (rule.variables().contains(SqlIdentifier.WILDCARD)) {
-            tenants.add(Objects.requireNonNull(KeyKind.NAME.canonicalize(wildcard)));
+            tenants.add(Objects.requireNonNull(KeyKind.TENANT_NAME.canonicalize(wildcard)));
         }
         return new RowInvalidation(cache, rule.qualifiedTable(), namer, wildcard);
     }

@@ -9,6 +9,7 @@ import dev.lockstep.readthrough.internal.support.CacheConfig;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -84,7 +85,7 @@ public final class Keyspace {
                 sameName ? generationPolicy : otherPolicy,
                 other.variant().isEmpty() ? "" : Digest.of(other.variant()),
                 otherParents,
-                tokensOf(otherParents, otherPolicy),
+                tokensOf(otherParents, Keyspace::generationPolicy),
                 codec);
     }
 
@@ -94,15 +95,16 @@ public final class Keyspace {
      * @param policy replaces that of this namespace and of its parents
      */
     public Keyspace withFollowerTokens(List<ParentToken> tokens, GenerationPolicy policy) {
-        List<ParentToken> allTokens = tokensOf(parents, policy);
+        List<ParentToken> allTokens = tokensOf(parents, parent -> policy);
         allTokens.addAll(tokens);
         // Readers without parents ignore the tokens in a value, so another variant hides these values from them.
         return new Keyspace(cacheName, namespace, policy, variantFingerprint + "F", parents, allTokens, codec);
     }
 
-    private static List<ParentToken> tokensOf(List<Keyspace> parents, GenerationPolicy policy) {
+    private static List<ParentToken> tokensOf(List<Keyspace> parents, Function<Keyspace, GenerationPolicy> policy) {
         List<ParentToken> tokens = new ArrayList<>();
-        parents.forEach(parent -> tokens.add(new ParentToken(parent.generationKeyForChildren(), policy, false)));
+        parents.forEach(
+                parent -> tokens.add(new ParentToken(parent.generationKeyForChildren(), policy.apply(parent), false)));
         return tokens;
     }
 
