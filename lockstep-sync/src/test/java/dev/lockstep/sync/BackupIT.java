@@ -107,7 +107,7 @@ class BackupIT {
     }
 
     /** The digest of a server after it has loaded a copy of a folder. */
-    private static String startedFrom(LocalDeployment server, Path folder) throws IOException {
+    static String startedFrom(LocalDeployment server, Path folder) throws IOException {
         Path own = ServerFolders.of(server).resolve("appendonlydir");
         LocalServer node = server.primary();
         node.kill();

@@ -55,7 +55,7 @@ class PreflightIT {
             Preflight preflight = settings.preflight();
             assertThat(texts(preflight, Preflight.Weight.FAILS))
                     .containsExactly(
-                            "The source has keys in database 1, and a Redis Cluster has database 0 only. Choose"
+                            "The source has keys in database 1, and the target cluster has database 0 only. Choose"
                                     + " database 0 (--databases 0), map the others to it (--map-database), or copy to a"
                                     + " target that is no cluster");
             assertThat(preflight.isClear()).isFalse();

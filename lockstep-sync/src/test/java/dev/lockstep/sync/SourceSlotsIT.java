@@ -1,13 +1,11 @@
 package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.key.MetadataKeys;
-import dev.lockstep.sync.internal.key.SlotTags;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.topology.SlotRange;
 import java.nio.file.Path;
@@ -19,8 +17,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Copies of a Redis Cluster whose slots move from shard to shard meanwhile. */
 @Timeout(180)
@@ -44,7 +40,7 @@ class SourceSlotsIT {
     }
 
     /** Waits until the lane of one slot is the only one that has another. */
-    private static void awaitTaken(LocalDeployment target, int slot, int with) {
+    static void awaitTaken(LocalDeployment target, int slot, int with) {
         Awaitility.await().atMost(BOUND).until(() -> {
             List<?> told = (List<?>) target.primary(0).command("HVALS", MetadataKeys.UNNAMED.recordsKey());
             List<BitSet> have = told.stream()
@@ -118,134 +114,6 @@ class SourceSlotsIT {
                 SyncIT.assertEqual(source, target);
                 Copies.awaitInStep(sync, BOUND);
                 assertThat(Copies.fullCopies(List.of(one))).isEqualTo("sync_full:2");
-            }
-        }
-    }
-
-    private static boolean isValkey(LocalServer server) {
-        return String.valueOf(server.command("INFO", "server")).contains("valkey_version");
-    }
-
-    private static void assumeMovesAtOnce(LocalDeployment source) {
-        assumeThat(Releases.knows(source, "CLUSTER|MIGRATESLOTS") || Releases.knows(source, "CLUSTER|MIGRATION"))
-                .isTrue();
-    }
-
-    /** Begins to move the slots 0 to 19 and 25 to 39, once both nodes know who has them. */
-    private static void beginAtOnce(LocalServer from, LocalServer to) {
-        String id = (String) to.command("CLUSTER", "MYID");
-        Awaitility.await()
-                .atMost(BOUND)
-                .ignoreExceptions()
-                .until(
-                        () -> isValkey(from)
-                                ? from.command(
-                                        "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "19", "25", "39", "NODE", id)
-                                : to.command("CLUSTER", "MIGRATION", "IMPORT", "0", "19", "25", "39"),
-                        reply -> String.valueOf(reply).matches("OK|[0-9a-f]{40}"));
-    }
-
-    private static void moveAtOnce(LocalServer from, LocalServer to) {
-        beginAtOnce(from, to);
-        Awaitility.await()
-                .atMost(BOUND)
-                .until(() -> String.valueOf(to.command("CLUSTER", "NODES"))
-                        .lines()
-                        .anyMatch(line -> line.contains("myself") && line.contains(" 0-")));
-    }
-
-    /** Lists that expire, in the slots that move: Valkey imports each by several commands. */
-    private static void fillMovingSlots(LocalDeployment source) {
-        try (Writer writer = new Writer(source)) {
-            for (int i = 0; i < 400; i++) {
-                String key = "{" + SlotTags.of(i % 40) + "}resting:" + i;
-                writer.send("RPUSH", key, "a", "b".repeat(2_000));
-                writer.send("PEXPIRE", key, "3600000");
-            }
-        }
-    }
-
-    @Tag("long")
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void slotsThatMoveAllAtOnceAreFollowed(boolean toCluster) throws Exception {
-        try (LocalDeployment source = LocalRedis.cluster().replicas(0).start()) {
-            assumeMovesAtOnce(source);
-            fillMovingSlots(source);
-            LocalServer one = source.primary(0);
-            LocalServer other = source.primary(16_000);
-            try (LocalDeployment target = toCluster
-                            ? LocalRedis.cluster().shards(2).replicas(0).start()
-                            : LocalRedis.standalone().start();
-                    SlotWriter load = new SlotWriter(source)) {
-                String copies;
-                try (Sync sync = start(source, target)) {
-                    copies = Copies.fullCopies(source.primaries());
-                    moveAtOnce(one, other);
-                    awaitTaken(target, 39, 16_000);
-                    Copies.awaitInStep(sync, BOUND);
-                }
-                moveAtOnce(other, one); // while nothing copies
-                try (Sync sync = start(source, target)) {
-                    load.end();
-                    SyncIT.assertEqual(source, target);
-                    Copies.awaitInStep(sync, BOUND);
-                }
-                assertThat(Copies.fullCopies(source.primaries())).isEqualTo(copies);
-                assertThat(one.calls("DUMP") + other.calls("DUMP")).isLessThan(100);
-            }
-        }
-    }
-
-    @Tag("long")
-    @Test
-    void aMoveAtOnceThatIsCalledOffChangesNothing() throws Exception {
-        try (LocalDeployment source = LocalRedis.cluster().replicas(0).start();
-                LocalDeployment target = LocalRedis.standalone().start()) {
-            assumeMovesAtOnce(source);
-            fillMovingSlots(source);
-            LocalServer one = source.primary(0);
-            LocalServer other = source.primary(16_000);
-            try (SlotWriter load = new SlotWriter(source);
-                    Sync sync = start(source, target)) {
-                String copies = Copies.fullCopies(source.primaries());
-                one.command("CONFIG", "SET", "rdb-key-save-delay", "50000");
-                beginAtOnce(one, other);
-                Awaitility.await().atMost(BOUND).until(() -> other.calls("RPUSH") + other.calls("RESTORE") > 0);
-                if (isValkey(one)) {
-                    one.command("CLUSTER", "CANCELSLOTMIGRATIONS");
-                } else {
-                    other.command("CLUSTER", "MIGRATION", "CANCEL", "ALL");
-                }
-                load.end();
-                other.command("SET", "{" + SlotTags.of(16_000) + "}after", "1");
-                SyncIT.assertEqual(source, target);
-                Copies.awaitInStep(sync, BOUND);
-                assertThat(Copies.fullCopies(source.primaries())).isEqualTo(copies);
-            }
-        }
-    }
-
-    @Tag("long")
-    @Test
-    void aNewShardThatImportsAtOnceIsTheOnlyOneToBeCopied() throws Exception {
-        try (LocalDeployment source = LocalRedis.cluster().replicas(0).start();
-                LocalDeployment target = LocalRedis.standalone().start()) {
-            assumeMovesAtOnce(source);
-            fillMovingSlots(source);
-            List<LocalServer> old = List.copyOf(source.primaries());
-            try (SlotWriter load = new SlotWriter(source);
-                    Sync sync = start(source, target)) {
-                String copies = Copies.fullCopies(old);
-                LocalServer added = source.addShard();
-                added.command("CONFIG", "SET", "repl-diskless-sync-delay", "1");
-                moveAtOnce(source.primary(0), added);
-                added.command("DEL", "{" + SlotTags.of(0) + "}resting:0"); // before its snapshot, so no stream says it
-                awaitTaken(target, 39, 0);
-                load.end();
-                SyncIT.assertEqual(source, target);
-                Copies.awaitInStep(sync, BOUND);
-                assertThat(Copies.fullCopies(old)).isEqualTo(copies);
             }
         }
     }

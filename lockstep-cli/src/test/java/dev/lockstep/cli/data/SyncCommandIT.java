@@ -257,7 +257,7 @@ class SyncCommandIT {
             assertThat(run.code()).isEqualTo(1);
             assertThat(run.err())
                     .contains(
-                            "lockstep: The source has keys in database 1, and a Redis Cluster has database 0 only. Choose database 0")
+                            "lockstep: The source has keys in database 1, and the target cluster has database 0 only. Choose database 0")
                     .doesNotContain("\tat ");
         }
     }

@@ -317,13 +317,9 @@ public final class ApplyPlanner {
         }
 
         private void add(SlotCommand command, ExpectedReply expected) {
-            if (target.sharded() && database != 0) {
-                throw new OperatorNeededException("The source writes to database " + database
-                        + ", and a Redis Cluster has database 0 only; copy to a target that is no cluster");
-            }
             if (database >= target.databaseCount()) {
-                throw new OperatorNeededException("The source writes to database " + database + ", and the target has "
-                        + target.databaseCount() + ". Set databases in its configuration to more");
+                throw new OperatorNeededException("The source writes to database " + database + ", and "
+                        + TargetCapabilities.missingDatabaseText(target.sharded(), target.databaseCount()));
             }
             if (database == 0 && writesMetadataKey(command)) {
                 return;

@@ -3,8 +3,10 @@ package dev.lockstep.sync.internal.apply;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandEffect;
+import dev.lockstep.sync.internal.command.EffectDecision;
 import dev.lockstep.sync.internal.command.ExpectedReply;
 import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.KeyDiffersException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
@@ -79,17 +81,17 @@ public final class CrossSlotApplier {
         step.effect().acceptCrossSlot(new CommandEffect.CrossSlotVisitor() {
             @Override
             public void visit(CommandEffect.Relocation relocation) throws RetryLaterException, InterruptedException {
-                relocate(relocation, committer);
+                relocate(relocation, step.database(), committer);
             }
 
             @Override
             public void visit(CommandEffect.Transfer transfer) throws RetryLaterException, InterruptedException {
-                transfer(transfer, committer);
+                transfer(transfer, step.database(), committer);
             }
 
             @Override
             public void visit(CommandEffect.Computation computation) throws RetryLaterException, InterruptedException {
-                compute(computation, committer);
+                compute(computation, step.database(), committer);
             }
 
             @Override
@@ -142,22 +144,29 @@ public final class CrossSlotApplier {
     }
 
     /** Applies a RENAME or COPY across slots. */
-    private void relocate(CommandEffect.Relocation relocation, PartCommitter committer)
+    private void relocate(CommandEffect.Relocation relocation, int database, PartCommitter committer)
             throws RetryLaterException, InterruptedException {
         CommandEffect.SlotKey from = relocation.from();
         CommandEffect.SlotKey to = relocation.to();
         if (committer.beginNextPart(to.slot())) {
             requireNotApplied(committer, from.slot());
             ServerConnection node = connectionFor(from.slot());
+            node.selectDatabase(database);
             ExpiryQuery.PendingExpiry pendingExpiry = node.expiryQuery().send(node, from.bytes());
             byte[] value = node.call(dump(from.bytes())).bytes();
             long expireAtMillis = pendingExpiry.awaitMillis();
+            node.resetDatabase(database);
             if (value == null) {
                 throw new KeyDiffersException("the key that is renamed or copied is not there");
             }
+            int otherDatabase = relocation.keepsSource()
+                    ? EffectDecision.destinationDatabaseOf(
+                            ReplicatedCommand.COPY, relocation.keyedCommand().args())
+                    : -1;
             committer.commit(
                     to.slot(),
                     List.of(command(
+                            otherDatabase < 0 ? database : otherDatabase,
                             ascii("RESTORE"),
                             to.bytes(),
                             ascii(Long.toString(Math.max(0, expireAtMillis))),
@@ -166,34 +175,35 @@ public final class CrossSlotApplier {
                             ascii("ABSTTL"))));
         }
         if (!relocation.keepsSource() && committer.beginNextPart(from.slot())) {
-            committer.enqueue(from.slot(), List.of(command(ascii("DEL"), from.bytes())));
+            committer.enqueue(from.slot(), List.of(command(database, ascii("DEL"), from.bytes())));
         }
     }
 
     /** Moves one element between two collections, as LMOVE does. */
-    private void transfer(CommandEffect.Transfer transfer, PartCommitter committer)
+    private void transfer(CommandEffect.Transfer transfer, int database, PartCommitter committer)
             throws RetryLaterException, InterruptedException {
         if (committer.beginNextPart(transfer.toSlot())) {
             requireNotApplied(committer, transfer.fromSlot());
             byte[] element = transfer.element();
             // For a list, the command does not name the element, so it is read from the origin.
             if (element == null) {
-                element = connectionFor(transfer.fromSlot())
-                        .call(transfer.peekCommand())
-                        .bytes();
+                ServerConnection node = connectionFor(transfer.fromSlot());
+                node.selectDatabase(database);
+                element = node.call(transfer.peekCommand()).bytes();
+                node.resetDatabase(database);
             }
             if (element == null) {
                 throw new KeyDiffersException("there is nothing to be moved from one list to another");
             }
-            committer.commit(transfer.toSlot(), List.of(command(transfer.addCommand(element))));
+            committer.commit(transfer.toSlot(), List.of(command(database, transfer.addCommand(element))));
         }
         if (committer.beginNextPart(transfer.fromSlot())) {
-            committer.enqueue(transfer.fromSlot(), List.of(command(transfer.removeCommand())));
+            committer.enqueue(transfer.fromSlot(), List.of(command(database, transfer.removeCommand())));
         }
     }
 
     /** Runs a command such as ZUNIONSTORE in its destination's slot, on temporary copies of the inputs from other slots. */
-    private void compute(CommandEffect.Computation computation, PartCommitter committer)
+    private void compute(CommandEffect.Computation computation, int database, PartCommitter committer)
             throws RetryLaterException, InterruptedException {
         if (!committer.beginNextPart(computation.slot())) {
             return;
@@ -203,10 +213,12 @@ public final class CrossSlotApplier {
         Map<Integer, byte[]> tempKeysByIndex = new HashMap<>();
         RespCommand args = computation.args();
         List<CompletableFuture<Reply>> dumps = new ArrayList<>();
+        computation.keysInOtherSlots().forEach(keyIndex -> requireNotApplied(committer, args.slot(keyIndex)));
+        primaries.selectDatabase(database);
         for (int keyIndex : computation.keysInOtherSlots()) {
-            requireNotApplied(committer, args.slot(keyIndex));
             dumps.add(connectionFor(args.slot(keyIndex)).send(dump(args.bytes(keyIndex))));
         }
+        primaries.resetDatabase(database);
         for (int i = 0; i < dumps.size(); i++) {
             int keyIndex = computation.keysInOtherSlots().get(i);
             byte[] tempKey = ascii(primaries.metadataKeys().checkpointKey(computation.slot()) + ":copy:" + keyIndex);
@@ -215,11 +227,11 @@ public final class CrossSlotApplier {
                     .bytes();
             tempKeysByIndex.put(keyIndex, tempKey);
             if (value != null) {
-                commands.add(command(ascii("RESTORE"), tempKey, ascii("0"), value, ascii("REPLACE")));
-                removals.add(command(ascii("DEL"), tempKey));
+                commands.add(command(database, ascii("RESTORE"), tempKey, ascii("0"), value, ascii("REPLACE")));
+                removals.add(command(database, ascii("DEL"), tempKey));
             }
         }
-        commands.add(command(computation.withTempKeys(tempKeysByIndex)));
+        commands.add(command(database, computation.withTempKeys(tempKeysByIndex)));
         commands.addAll(removals);
         committer.commit(computation.slot(), commands);
     }
@@ -244,12 +256,11 @@ public final class CrossSlotApplier {
         return RespCommand.of(ascii("DUMP"), key);
     }
 
-    private static TargetCommand command(byte[]... args) {
-        return command(RespCommand.of(args));
+    private static TargetCommand command(int database, byte[]... args) {
+        return command(database, RespCommand.of(args));
     }
 
-    /** A command for database 0, the only database of a cluster. */
-    private static TargetCommand command(RespCommand args) {
-        return new TargetCommand(0, args, ExpectedReply.ANY);
+    private static TargetCommand command(int database, RespCommand args) {
+        return new TargetCommand(database, args, ExpectedReply.ANY);
     }
 }

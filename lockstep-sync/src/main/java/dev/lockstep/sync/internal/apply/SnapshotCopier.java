@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.apply;
 
 import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.TargetCapabilities;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
@@ -240,14 +241,9 @@ public final class SnapshotCopier {
                 ? RdbString.of(selection.nameAtTarget(SnapshotInspector.copyBytes(splitter.key())))
                 : splitter.key();
         int database = selection.databaseAtTarget(splitter.db());
-        if (routing.isSharded() && database != 0) {
-            throw new OperatorNeededException("The key '" + SnapshotInspector.displayName(key) + "' is in database "
-                    + database + ", and a Redis Cluster has database 0 only; copy to a target that is no cluster");
-        }
         if (database >= databaseCount) {
-            throw new OperatorNeededException(
-                    "The key '" + SnapshotInspector.displayName(key) + "' is in database " + database
-                            + ", and the target has " + databaseCount + ". Set databases in its configuration to more");
+            throw new OperatorNeededException("The key '" + SnapshotInspector.displayName(key) + "' is in database "
+                    + database + ", and " + TargetCapabilities.missingDatabaseText(routing.isSharded(), databaseCount));
         }
         int slot = routing.isSharded() ? KeySlot.of(key.data(), key.from(), key.length()) : 0;
         long expireAtMillis = splitter.expireAtMillis() < 0 ? -1 : mapExpiryMillis(key, splitter.expireAtMillis());

@@ -8,7 +8,6 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.LargeKeyFailures;
 import dev.lockstep.sync.internal.sink.TargetNode;
@@ -85,15 +84,14 @@ public final class ValueWriter {
     }
 
     private void send(Map<Integer, List<Write>> byDatabase) throws RetryLaterException, InterruptedException {
-        // Only a non-cluster target has several databases. If it refuses a SELECT, no key may be sent after it.
-        ServerConnection connection = target.nodeOf(0).connection();
+        // If the target refuses a SELECT, no key may be sent after it.
         int selectedDatabase = 0;
         for (Map.Entry<Integer, List<Write>> entry : byDatabase.entrySet()) { // database 0 comes first
             selectedDatabase = entry.getKey();
-            connection.selectDatabase(selectedDatabase);
+            target.selectDatabase(selectedDatabase);
             sendToSelectedDatabase(entry.getValue());
         }
-        connection.resetDatabase(selectedDatabase);
+        target.resetDatabase(selectedDatabase);
     }
 
     private void sendToSelectedDatabase(List<Write> writes) throws RetryLaterException, InterruptedException {

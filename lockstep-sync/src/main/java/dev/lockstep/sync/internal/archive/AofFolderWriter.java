@@ -1,8 +1,17 @@
 package dev.lockstep.sync.internal.archive;
 
+import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.Resp;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.file.DroppedSlots;
 import dev.lockstep.sync.internal.file.VerifiedFile;
 import dev.lockstep.sync.internal.file.VerifiedServerData;
+import dev.lockstep.sync.internal.rdb.RdbSplitter;
+import dev.lockstep.sync.internal.rdb.SnapshotMetadata;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -72,9 +81,15 @@ public final class AofFolderWriter {
             throws IOException, InterruptedException {
         PrivateFiles.createSubfolder(PrivateFiles.createSubfolder(folder).resolve(RunFile.AOF_FOLDER));
         StringBuilder manifest = new StringBuilder();
-        for (int number = 0; number < shard.files().size(); number++) {
+        // Without the data of other shards, all increments become one.
+        boolean isFiltered = !shard.droppedSlots().isEmpty();
+        for (int number = 0; number < (isFiltered ? 2 : shard.files().size()); number++) {
             RunFile to = RunFile.withStandardName(folder, number, 0);
-            copy(shard.files().get(number), to.uncompressedPath(), progress);
+            if (isFiltered && number == 1) {
+                writeFilteredIncrement(shard, to.uncompressedPath(), progress);
+            } else {
+                copy(shard.files().get(number), to.uncompressedPath(), progress);
+            }
             manifest.append(to.manifestEntry()).append('\n');
         }
         PrivateFiles.replaceAtomically(RunFile.manifestPath(folder), manifest.toString());
@@ -83,15 +98,86 @@ public final class AofFolderWriter {
     private static void copy(VerifiedFile from, Path to, VerifiedServerData.Progress progress)
             throws IOException, InterruptedException {
         try (FileChannel out = PrivateFiles.create(to)) {
-            ByteBuffer chunk = ByteBuffer.allocate(CHUNK_BYTES);
-            for (long position = 0; position < from.end(); position += chunk.limit()) {
-                from.file().readFully(position, chunk.clear().limit((int)
-                        Math.min(CHUNK_BYTES, from.end() - position)));
-                PrivateFiles.write(out, chunk.flip());
-                progress.onBytesRead(chunk.limit());
+            SnapshotMetadata facts = from.hasSnapshot() ? RdbSplitter.factsOf(from.snapshot()) : new SnapshotMetadata();
+            if (facts.importRecordsEnd() == 0) {
+                copyRange(from, 0, from.end(), out, progress);
+            } else {
+                // These records crash a Valkey that is no cluster node. A checksum of zero means "not computed".
+                copyRange(from, 0, facts.importRecordsStart(), out, progress);
+                copyRange(from, facts.importRecordsEnd(), from.snapshotEnd() - Long.BYTES, out, progress);
+                PrivateFiles.write(out, ByteBuffer.allocate(Long.BYTES));
             }
             out.force(true);
         }
         from.file().freeCursors();
+    }
+
+    private static void copyRange(
+            VerifiedFile from, long start, long end, FileChannel out, VerifiedServerData.Progress progress)
+            throws IOException, InterruptedException {
+        ByteBuffer chunk = ByteBuffer.allocate(CHUNK_BYTES);
+        for (long position = start; position < end; position += chunk.limit()) {
+            from.file().readFully(position, chunk.clear().limit((int) Math.min(CHUNK_BYTES, end - position)));
+            PrivateFiles.write(out, chunk.flip());
+            progress.onBytesRead(chunk.limit());
+        }
+    }
+
+    private static void writeFilteredIncrement(VerifiedServerData shard, Path to, VerifiedServerData.Progress progress)
+            throws IOException, InterruptedException {
+        DroppedSlots dropped = shard.droppedSlots();
+        try (FileChannel channel = PrivateFiles.create(to)) {
+            CommandOutput out = new CommandOutput(channel);
+            RdbSplitter snapshot = new RdbSplitter(shard.files().get(0).snapshot());
+            for (RdbSplitter.Item item = snapshot.next(); item != RdbSplitter.Item.END; item = snapshot.next()) {
+                if (item == RdbSplitter.Item.KEY && dropped.dropsSnapshotKey(snapshot.key())) {
+                    out.write(
+                            snapshot.db(),
+                            RespCommand.of(Resp.ascii("DEL"), snapshot.key().copy()));
+                }
+            }
+            long number = 0;
+            for (VerifiedFile file : shard.files()) {
+                CommandStream stream = file.commands();
+                for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) {
+                    for (int i = 0; i < unit.commandCount(); i++) {
+                        if (!dropped.dropsCommand(unit.command(i), ++number)) {
+                            out.write(unit.database(i), unit.command(i));
+                        }
+                    }
+                    progress.onBytesRead(unit.endOffset() - unit.startOffset());
+                }
+                file.file().freeCursors();
+            }
+            out.flush();
+            channel.force(true);
+        }
+    }
+
+    /** Buffers the commands of an AOF file, with a SELECT where the database changes. */
+    private static final class CommandOutput {
+        private final FileChannel channel;
+        private final ByteBuf buffer = Unpooled.buffer();
+        private int selectedDatabase = -1;
+
+        CommandOutput(FileChannel channel) {
+            this.channel = channel;
+        }
+
+        void write(int database, RespCommand command) throws IOException {
+            if (database != selectedDatabase) {
+                selectedDatabase = database;
+                RespCommand.select(database).writeTo(buffer);
+            }
+            command.writeTo(buffer);
+            if (buffer.readableBytes() >= CHUNK_BYTES) {
+                flush();
+            }
+        }
+
+        void flush() throws IOException {
+            PrivateFiles.write(channel, buffer.nioBuffer());
+            buffer.clear();
+        }
     }
 }

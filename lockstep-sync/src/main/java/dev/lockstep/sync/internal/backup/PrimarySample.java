@@ -86,6 +86,7 @@ record PrimarySample(Position position, long keyCount, String clusterNodes, long
             BitSet incoming =
                     Objects.requireNonNull(importingByNodeId.get(views.get(i).id()));
             incoming.andNot(owned);
+            owned = withoutHandedOver(owned, i, samples, views);
             if (!owned.isEmpty() || !incoming.isEmpty()) {
                 shards.add(new RecordedMoment.ShardState(
                         samples.get(i).position,
@@ -95,6 +96,32 @@ record PrimarySample(Position position, long keyCount, String clusterNodes, long
         }
         shards.forEach(shard -> uncoveredSlots.andNot(shard.slots().all()));
         return uncoveredSlots.isEmpty() && !shards.isEmpty() ? new RecordedMoment(time, shards) : null;
+    }
+
+    /**
+     * At the end of an atomic migration both primaries claim the slots, until the former owner learns of it. The new owner has all their
+     * keys, and the higher configuration epoch.
+     */
+    private static BitSet withoutHandedOver(
+            BitSet claimed, int index, List<PrimarySample> samples, List<SlotView> views) {
+        BitSet kept = (BitSet) claimed.clone();
+        for (int other = 0; other < views.size(); other++) {
+            if (other != index
+                    && views.get(other).owned().intersects(kept)
+                    && samples.get(other).epoch() > samples.get(index).epoch()) {
+                kept.andNot(views.get(other).owned());
+            }
+        }
+        views.get(index).migrating().keySet().stream().filter(claimed::get).forEach(kept::set);
+        return kept;
+    }
+
+    private long epoch() {
+        return NodeLine.parseAll(clusterNodes).stream()
+                .filter(NodeLine::isMyself)
+                .mapToLong(NodeLine::epoch)
+                .findFirst()
+                .orElse(0);
     }
 
     /** Whether this primary sees a node as a living primary. A slot may still be marked as migrating to a node that is gone. */

@@ -4,9 +4,11 @@ import dev.lockstep.sync.internal.archive.BackupArchive;
 import dev.lockstep.sync.internal.archive.RunWriter;
 import dev.lockstep.sync.internal.command.CanonicalForm;
 import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.OpenImports;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.command.SlotMigrationEvent;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.sync.internal.failure.StreamStopsException;
@@ -289,15 +291,18 @@ final class ShardRecorder {
             throws IOException, RetryLaterException, InterruptedException {
         setInterruptible(false);
         try {
-            generation.releaseSnapshot();
             StreamStart from = writer.endPosition();
+            SnapshotBytes snapshot = generation.snapshot();
+            OpenImports imports = new OpenImports(
+                    snapshot == null ? List.of() : RdbSplitter.factsOf(snapshot).slotImports(), from.database());
+            generation.releaseSnapshot();
             CommandStream stream =
                     new CommandStream(generation.stream(), from.offset(), from.database(), Long.MAX_VALUE);
             Instant startedAt = context.clock.instant();
             for (boolean more = true; more && !stopped; ) {
                 boolean hasNewerGeneration = spool.current() != generation;
                 // Continue until a newer generation exists and this one is fully read.
-                more = !appendUntilCommitDue(stream, writer, generation) || !hasNewerGeneration;
+                more = !appendUntilCommitDue(stream, writer, generation, imports) || !hasNewerGeneration;
                 Instant now = context.clock.instant();
                 writer.commit(now, rotationRequested.getAndSet(false));
                 streaming = source.state() instanceof SourceState.Streaming state && state.generation() == generation;
@@ -324,7 +329,8 @@ final class ShardRecorder {
     }
 
     /** Appends commands and transactions (units) for one commit interval. Returns whether all data received so far has been read. */
-    private boolean appendUntilCommitDue(CommandStream stream, RunWriter writer, Generation generation)
+    private boolean appendUntilCommitDue(
+            CommandStream stream, RunWriter writer, Generation generation, OpenImports imports)
             throws IOException, InterruptedException {
         long startMillis = context.clock.millis();
         boolean atEnd = false;
@@ -332,7 +338,8 @@ final class ShardRecorder {
             ReplicationUnit next = stream.next(TimeUnit.MILLISECONDS.toNanos(POLL_MILLIS));
             atEnd = next == null;
             if (next != null) {
-                ReplicationUnit unit = inspect(next, writer);
+                imports.checkDatabase(next);
+                ReplicationUnit unit = inspect(next, writer, imports);
                 writer.setReplicationId(generation.replicationIdAt(unit.endOffset()));
                 writer.append(unit, i -> storedForm(unit, i, generation));
             }
@@ -344,8 +351,9 @@ final class ShardRecorder {
         return atEnd;
     }
 
-    /** Reports the unit's flushes, and returns it with renamed commands under their standard names. */
-    private ReplicationUnit inspect(ReplicationUnit next, RunWriter writer) throws InterruptedException {
+    /** Reports the unit's flushes and slot imports, and returns it with renamed commands under their standard names. */
+    private ReplicationUnit inspect(ReplicationUnit next, RunWriter writer, OpenImports imports)
+            throws InterruptedException {
         ReplicationUnit unit = next;
         for (int i = 0; i < unit.commandCount(); i++) {
             ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
@@ -358,6 +366,11 @@ final class ShardRecorder {
                     command = ReplicatedCommand.of(resolved);
                 }
             }
+            SlotMigrationEvent event = SlotMigrationEvent.of(unit.command(i));
+            if (event != null) {
+                imports.apply(event);
+            }
+
             // A restore into the source deletes its temporary (staging) keys with UNLINK. That must not be mistaken
             // for a key loss.
             if (command == ReplicatedCommand.UNLINK
@@ -394,9 +407,7 @@ final class ShardRecorder {
             return args;
         }
         return switch (command) {
-            case PUBLISH, SPUBLISH, PING, REPLCONF, OPINFO, CLUSTER_SETSLOT -> null;
-            case TRIMSLOTS, CLUSTER_SYNCSLOTS, CLUSTER_FLUSHSLOT ->
-                throw new SlotsMovedException("the source moves whole slots at once, which needs a new snapshot");
+            case PUBLISH, SPUBLISH, PING, REPLCONF, OPINFO, CLUSTER_SETSLOT, CLUSTER_SYNCSLOTS -> null;
             default ->
                 CanonicalForm.hasRelativeExpiry(command, args)
                         ? CanonicalForm.of(

@@ -241,7 +241,7 @@ public sealed interface CommandEffect {
         }
     }
 
-    /** The source reports that slots change their owner. This never removes keys, even where the source removes them. */
+    /** The source reports that slots change their owner. */
     record SlotEvent(RespCommand args) implements CommandEffect {
         @Override
         public void accept(Visitor visitor) {

@@ -67,9 +67,9 @@ public final class EffectDecision {
             case PUBLISH, SPUBLISH -> new CommandEffect.NoOp();
             case FLUSHALL -> new CommandEffect.Flush(args, true);
             case FLUSHDB -> new CommandEffect.Flush(args, false);
-            case SFLUSH -> new CommandEffect.FlushSlots(slotRanges(args));
+            case SFLUSH, TRIMSLOTS -> new CommandEffect.FlushSlots(slotRanges(args));
             case CLUSTER_FLUSHSLOT -> new CommandEffect.FlushSlots(List.of(slotRange(args.number(2), args.number(2))));
-            case TRIMSLOTS, CLUSTER_SYNCSLOTS -> new CommandEffect.SlotEvent(args);
+            case CLUSTER_SYNCSLOTS -> new CommandEffect.SlotEvent(args);
             case SWAPDB -> swapEffect(args, target);
             case FUNCTION_LOAD, FUNCTION_RESTORE, FUNCTION_FLUSH ->
                 new CommandEffect.Functions(CanonicalForm.of(command, args, database, executedAtMillis), false);
@@ -90,9 +90,12 @@ public final class EffectDecision {
         return new CommandEffect.SwapDatabases(args, first, second);
     }
 
-    private static List<SlotRange> slotRanges(RespCommand args) {
+    /** The slots of {@code SFLUSH first last …} or {@code TRIMSLOTS RANGES count first last …}. */
+    public static List<SlotRange> slotRanges(RespCommand args) {
         List<SlotRange> ranges = new ArrayList<>();
-        for (int i = 1; i < args.argCount() && !args.argEquals(i, "ASYNC") && !args.argEquals(i, "SYNC"); i += 2) {
+        for (int i = args.argEquals(0, "TRIMSLOTS") ? 3 : 1;
+                i < args.argCount() && !args.argEquals(i, "ASYNC") && !args.argEquals(i, "SYNC");
+                i += 2) {
             ranges.add(slotRange(args.number(i), args.number(i + 1)));
         }
         return List.copyOf(ranges);
@@ -205,7 +208,7 @@ public final class EffectDecision {
             case INDEPENDENT -> split(command, canonical, keyIndexes, target);
             case RELOCATED -> relocation(canonical, keyIndexes, target, false);
             case DUPLICATED ->
-                destinationDatabaseOf(command, canonical) < 0
+                destinationDatabaseOf(command, canonical) < target.databaseCount()
                         ? relocation(canonical, keyIndexes, target, true)
                         : refusedAcrossSlots(command.commandName() + " to another database");
             case TRANSFERRED ->

@@ -330,4 +330,15 @@ public enum ReplicatedCommand {
             case COMPUTED -> new int[] {keyPositions.destinationIndex(indexes)};
         };
     }
+
+    /** The slot of a cluster node's command; -1 if the command is unknown or has no keys. */
+    public static int slotOf(RespCommand args) {
+        ReplicatedCommand command = of(args);
+        int[] keyIndexes = command == null ? new int[0] : command.keyPositions().indexesOrEmpty(args);
+        return keyIndexes.length == 0 ? -1 : args.slot(keyIndexes[0]);
+    }
+
+    public static boolean isDelete(RespCommand args) {
+        return args.argEquals(0, "DEL") || args.argEquals(0, "UNLINK");
+    }
 }

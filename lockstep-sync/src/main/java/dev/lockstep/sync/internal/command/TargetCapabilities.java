@@ -23,4 +23,12 @@ public record TargetCapabilities(boolean sharded, int databaseCount, Set<Replica
     int slot(RespCommand command, int keyIndex) {
         return sharded ? command.slot(keyIndex) : 0;
     }
+
+    /** Why a target lacks a database, and what to do; continues a sentence after "and". */
+    public static String missingDatabaseText(boolean sharded, int databaseCount) {
+        return sharded && databaseCount == 1
+                ? "the target cluster has database 0 only; copy to a target that is no cluster, or set cluster-databases (Valkey 9)"
+                : "the target has " + databaseCount + ". Set " + (sharded ? "cluster-databases" : "databases")
+                        + " in its configuration to more";
+    }
 }

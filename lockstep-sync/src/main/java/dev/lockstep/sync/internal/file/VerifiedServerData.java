@@ -3,7 +3,6 @@ package dev.lockstep.sync.internal.file;
 import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.sync.internal.failure.StreamStopsException;
 import dev.lockstep.sync.internal.rdb.RdbSplitter;
 import java.io.IOException;
@@ -30,6 +29,7 @@ public final class VerifiedServerData implements AutoCloseable {
     private final List<DataFile> opened = new ArrayList<>();
     private final List<VerifiedFile> files = new ArrayList<>();
     private final Set<String> warnings = new LinkedHashSet<>();
+    private final DroppedSlots droppedSlots;
     private @Nullable Damage damage;
     private long keyCount;
     private long commandCount;
@@ -46,6 +46,7 @@ public final class VerifiedServerData implements AutoCloseable {
 
     public VerifiedServerData(ServerFiles server) {
         this.server = server;
+        this.droppedSlots = new DroppedSlots(server.slots());
     }
 
     /** @throws OperatorNeededException if a file is not a server's, may not be read, or has a command that exceeds the heap */
@@ -90,6 +91,10 @@ public final class VerifiedServerData implements AutoCloseable {
     /** The first damage that was found; null if all files are intact. */
     public @Nullable Damage damage() {
         return damage;
+    }
+
+    public DroppedSlots droppedSlots() {
+        return droppedSlots;
     }
 
     public Set<String> warnings() {
@@ -164,16 +169,21 @@ public final class VerifiedServerData implements AutoCloseable {
             try {
                 for (RdbSplitter.Item item = null; item != RdbSplitter.Item.END; ) {
                     item = splitter.next();
-                    keyCount += item == RdbSplitter.Item.KEY ? 1 : 0;
+                    if (item == RdbSplitter.Item.KEY) {
+                        keyCount++;
+                        droppedSlots.onSnapshotKey(splitter.key());
+                    }
                     snapshotEnd = splitter.position();
                     advance(snapshotEnd);
                 }
                 isSnapshotComplete = true;
             } catch (OperatorNeededException e) {
                 recordDamage(part, intactEnd, e.reason());
-            } catch (SlotsMovedException e) {
-                throw new OperatorNeededException(
-                        part.path() + " was saved while whole slots were on their way to its server. Save it again", e);
+            }
+            if (server.slots() == null && !splitter.facts().slotImports().isEmpty()) {
+                warnings.add(
+                        part.path()
+                                + " was saved while its server imported slots, and has only a part of their data. Save it again when the move has ended");
             }
         }
 
@@ -219,7 +229,9 @@ public final class VerifiedServerData implements AutoCloseable {
             try {
                 // A unit is one command or one whole transaction.
                 for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) {
-                    commandCount += unit.commandCount();
+                    for (int i = 0; i < unit.commandCount(); i++) {
+                        droppedSlots.onCommand(unit.command(i), ++commandCount);
+                    }
                     maxCommandBytes = Math.max(maxCommandBytes, unit.endOffset() - intactEnd);
                     advance(unit.endOffset());
                 }

@@ -67,7 +67,17 @@ final class KeywiseRecords {
     private ShardRecord newRecord(int shardNumber, ShardRecord.Phase phase, String replicationId) {
         // The offsets are 0 and the slot list is empty, because nothing is resumed from these records.
         return new ShardRecord(
-                shardNumber, context.newCopyId(), phase, replicationId, 0, 0, 0, 0, ShardRecord.KEYWISE, List.of());
+                shardNumber,
+                context.newCopyId(),
+                phase,
+                replicationId,
+                0,
+                0,
+                0,
+                0,
+                ShardRecord.KEYWISE,
+                List.of(),
+                List.of());
     }
 
     /** Must precede the session's first write. It waits until the target's replicas have the records too. */

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.load;
 import dev.lockstep.sync.internal.apply.SnapshotCopier;
 import dev.lockstep.sync.internal.apply.SnapshotInspector;
 import dev.lockstep.sync.internal.command.AllowedLosses;
+import dev.lockstep.sync.internal.command.EffectDecision;
 import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.RespCommand;
@@ -19,8 +20,10 @@ import dev.lockstep.sync.internal.rdb.SnapshotBytes;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.TargetRefusedException;
+import dev.lockstep.topology.SlotRange;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.locks.Lock;
@@ -95,12 +98,13 @@ final class FilePass {
                     throw DataFile.readFailure(file.file().path(), e);
                 }
             }
-            applyCommands(file);
+            applyCommands(file, server.server().slots());
         }
         return libraries.codeByName();
     }
 
-    private void applyCommands(VerifiedFile file) throws RetryLaterException, InterruptedException {
+    private void applyCommands(VerifiedFile file, @Nullable BitSet slots)
+            throws RetryLaterException, InterruptedException {
         CopyContext context = target.context();
         FilePlanner planner = new FilePlanner(
                 context.targetCapabilities(),
@@ -115,7 +119,9 @@ final class FilePass {
             OpaqueCommandForwarder forwarder = new OpaqueCommandForwarder(target, applier, resolver, scriptsBySha);
             AofCommandReader.forEach(file, (unit, index) -> {
                 try {
-                    applyCommand(unit, index, applier, forwarder);
+                    if (!trimsOnlyOtherSlots(unit.command(index), slots)) {
+                        applyCommand(unit, index, applier, forwarder);
+                    }
                 } catch (StreamStopsException e) {
                     throw new OperatorNeededException(
                             e.reason()
@@ -132,6 +138,13 @@ final class FilePass {
                     file, e.position() < 0 ? reportedPosition[0] : e.position(), e.getMessage());
         }
         expiries.recordFieldTimes(planner.wroteProvisionalFieldTimes());
+    }
+
+    /** Such a command would cost a scan of the target, and remove nothing. */
+    private static boolean trimsOnlyOtherSlots(RespCommand args, @Nullable BitSet slots) {
+        return slots != null
+                && args.argEquals(0, "TRIMSLOTS")
+                && !SlotRange.toSet(EffectDecision.slotRanges(args)).intersects(slots);
     }
 
     /** Applies the command at this index of a unit (a single command or a transaction). */

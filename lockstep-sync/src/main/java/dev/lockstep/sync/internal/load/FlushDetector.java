@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.ReplicaWait;
+import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.topology.NodeAddress;
 import java.util.HashMap;
@@ -57,7 +58,7 @@ final class FlushDetector {
             FlushCounts before = baseline.getOrDefault(entry.getKey(), entry.getValue());
             boolean ranFlushDb = entry.getValue().flushDbCalls > before.flushDbCalls;
             if (entry.getValue().flushAllCalls > before.flushAllCalls
-                    || (ranFlushDb && hasLostDatabaseZero(primaries))) {
+                    || (ranFlushDb && hasLostDatabaseZero(primaries, entry.getKey()))) {
                 throw new OperatorNeededException(
                         entry.getKey() + " was flushed during the load. Stop the client that does so");
             }
@@ -70,13 +71,17 @@ final class FlushDetector {
         }
     }
 
-    /** Whether a FLUSHDB has hit database 0: a cluster is taken to have no other database, and elsewhere the marker key is gone. */
-    private boolean hasLostDatabaseZero(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        return primaries.isSharded()
+    /** Whether a FLUSHDB has hit a node's database 0, so that its marker key is gone. */
+    private boolean hasLostDatabaseZero(TargetNodes primaries, NodeAddress address)
+            throws RetryLaterException, InterruptedException {
+        TargetNode node = primaries.all().stream()
+                .filter(each -> each.address().equals(address))
+                .findFirst()
+                .orElseThrow();
+        return context.databaseCount() == 1
                 || (context.selection().hasDatabase(0)
-                        && primaries
-                                        .recordsConnection()
-                                        .call("GET", context.metadataKeys().waitMarkerKey(0))
+                        && node.connection()
+                                        .call("GET", context.metadataKeys().waitMarkerKey(primaries.anySlotOf(node)))
                                         .bytes()
                                 == null);
     }

@@ -44,6 +44,7 @@ public final class DryRun {
     private static final String[] SOURCE_SETTINGS = {"client-output-buffer-limit", SourceChecks.DISKLESS};
     private static final String[] TARGET_SETTINGS = {
         "databases",
+        "cluster-databases",
         "proto-max-bulk-len",
         "client-query-buffer-limit",
         "min-replicas-to-write",

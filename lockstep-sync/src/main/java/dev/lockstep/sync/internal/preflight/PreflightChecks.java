@@ -321,20 +321,23 @@ final class PreflightChecks {
                         server -> sourceDatabases.addAll(server.keysByDatabase().keySet()));
         // Keep only the selected databases that would map to a database that the target lacks.
         sourceDatabases.removeIf(database -> !selection.hasSourceDatabase(database));
-        long targetDatabaseCount =
-                facts.isTargetSharded() ? 1 : facts.targets().get(0).setting("databases", 16);
+        ServerFacts target = facts.targets().get(0);
+        boolean hasOnlyDatabaseZero = facts.isTargetSharded() && !target.mayHaveClusterDatabases();
+        String setting = facts.isTargetSharded() ? "cluster-databases" : "databases";
+        long targetDatabaseCount = hasOnlyDatabaseZero ? 1 : target.setting(setting, 16);
         sourceDatabases.removeIf(database -> selection.mapping().targetDatabase(database) < targetDatabaseCount);
         if (sourceDatabases.isEmpty()) {
             return;
         }
         String message = "The source has keys in database "
                 + sourceDatabases.stream().map(String::valueOf).collect(Collectors.joining(", ")) + ", and "
-                + (facts.isTargetSharded()
-                        ? "a Redis Cluster has database 0 only"
+                + (facts.isTargetSharded() && targetDatabaseCount == 1
+                        ? "the target cluster has database 0 only"
                         : "the target has " + targetDatabaseCount);
-        String advice = facts.isTargetSharded()
-                ? "Choose database 0 (--databases 0), map the others to it (--map-database), or copy to a target that is no cluster"
-                : "Set databases in the target's configuration to more, or choose some (--databases)";
+        String advice = facts.isTargetSharded() && targetDatabaseCount == 1
+                ? "Choose database 0 (--databases 0), map the others to it (--map-database), or "
+                        + (hasOnlyDatabaseZero ? "copy to a target that is no cluster" : "set cluster-databases there")
+                : "Set " + setting + " in the target's configuration to more, or choose some (--databases)";
         if (selection.filter().isAll()) {
             fail(message, advice);
         } else {

@@ -101,8 +101,8 @@ public final class PreflightRun {
                     unserved.get(0).toString(),
                     new RetryLaterException(unserved.get(0).seen()));
         }
-        targets = retryAtTarget(
-                () -> target.queryEach(target.primaries(), server -> Readiness.readFacts(server, "databases")));
+        targets = retryAtTarget(() -> target.queryEach(
+                target.primaries(), server -> Readiness.readFacts(server, "databases", "cluster-databases")));
         requireDistinctDeployments();
         CopyMethod method = chooseMethod(psyncSupport, CopyRecord.EMPTY);
         Finding blocker = method.blockingFinding(metadataKeys());

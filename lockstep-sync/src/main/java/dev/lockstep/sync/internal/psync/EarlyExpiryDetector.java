@@ -27,6 +27,7 @@ import dev.lockstep.topology.SlotRange;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -196,19 +197,15 @@ final class EarlyExpiryDetector {
     private static <T> List<T> sendAll(
             Map<DatabaseKey, ServerConnection> keys, BiFunction<DatabaseKey, ServerConnection, T> send) {
         List<T> replies = new ArrayList<>();
-        int database = 0;
-        ServerConnection last = null;
-        for (Map.Entry<DatabaseKey, ServerConnection> each : keys.entrySet()) {
-            last = each.getValue();
-            if (each.getKey().database() != database) {
-                database = each.getKey().database();
-                last.send(RespCommand.select(database));
+        Map<ServerConnection, Integer> selected = new HashMap<>();
+        keys.forEach((key, node) -> {
+            if (key.database() != selected.getOrDefault(node, 0)) {
+                selected.put(node, key.database());
+                node.send(RespCommand.select(key.database()));
             }
-            replies.add(send.apply(each.getKey(), last));
-        }
-        if (database != 0 && last != null) {
-            last.send(RespCommand.select(0)); // only a single node has several databases
-        }
+            replies.add(send.apply(key, node));
+        });
+        selected.keySet().forEach(node -> node.send(RespCommand.select(0)));
         return replies;
     }
 

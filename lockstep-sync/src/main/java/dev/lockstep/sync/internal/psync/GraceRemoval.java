@@ -64,10 +64,9 @@ final class GraceRemoval {
             keys.add(next.bytes());
             next = remainingKeys.hasNext() ? remainingKeys.next() : null;
         }
-        ServerConnection first = primaries.nodeOf(0).connection(); // only a single node has several databases
-        first.selectDatabase(database);
+        primaries.selectDatabase(database);
         List<ExpiryQuery.PendingExpiry> pendingExpiries = keys.stream()
-                .map(key -> first.expiryQuery().send(nodeOf(key), key))
+                .map(key -> primaries.nodeOf(0).connection().expiryQuery().send(nodeOf(key), key))
                 .toList();
         List<CompletableFuture<Reply>> replies = new ArrayList<>();
         for (int i = 0; i < keys.size(); i++) {
@@ -84,7 +83,7 @@ final class GraceRemoval {
         for (int i = 0; i < keys.size(); i++) {
             nodeOf(keys.get(i)).await(replies.get(i), PEXPIREAT);
         }
-        first.resetDatabase(database);
+        primaries.resetDatabase(database);
         return next != null;
     }
 

@@ -38,7 +38,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
      * If the stream does not reach the offset, or reaches it under another replication ID, the source has lost those writes. The values are
      * dropped and read again.
      *
-     * A key whose slot has moved to another source shard needs no repair: that shard's stream brought the whole key.
+     * A key whose slot has moved to another source shard is left to that shard's copy.
      *
      * A crash does no harm: a key that is still stored as suspect is read and written again. The write needs no checkpoint, since its slot
      * has all earlier commands and no later ones. */
@@ -151,7 +151,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
             if (hasSlot(context.selection().sourceSlot(key.bytes()))) {
                 toRead.add(key);
             } else {
-                needNoRepair.add(key); // the stream of its new shard has brought the whole key
+                needNoRepair.add(key); // its new shard's copy has written it again, or repairs it
             }
         }
         // If the shard's primary reports that it owns or imports the slot, the slot is arriving and has not left. Its

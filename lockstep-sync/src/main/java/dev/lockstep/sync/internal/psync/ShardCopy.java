@@ -17,7 +17,6 @@ import dev.lockstep.sync.internal.sink.MemoryBudget;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.TargetStore;
-import dev.lockstep.sync.internal.sink.TargetSweep;
 import dev.lockstep.sync.internal.source.AbandonmentWatcher;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
@@ -287,15 +286,16 @@ final class ShardCopy extends CopyThread {
         ShardRecordWriter recordWriter = new ShardRecordWriter(session, stored);
         SlotMigrationCoordinator migrations = coverage == null
                 ? null
-                : new SlotMigrationCoordinator(session, recordWriter, coverage, nodes, this::isStopped);
+                : new SlotMigrationCoordinator(session, recordWriter, coverage, nodes, suspectKeys, this::isStopped);
         // Handles the slots that migrate to this shard. Null if the source is not a cluster, or if this is a new shard
-        // that has no slots yet. A snapshot must wait: for an established shard until none of its slots moves, and for
-        // a new shard until no atomic slot import runs.
+        // that has no slots yet. An established shard's snapshot must wait until none of its slots moves.
         SlotTakeover takeover = migrations == null || ownedSlots().isEmpty() ? null : migrations.takeover();
         if (takeover != null && (stored == null || stored.phase() == ShardRecord.Phase.DIVERGED)) {
             takeover.checkSlotsStable(); // before the source makes a snapshot
-        } else if (migrations != null && stored == null) {
-            migrations.takeover().checkNoImport();
+        } else if (coverage != null
+                && takeover == null
+                && (stored == null || stored.phase() == ShardRecord.Phase.COPY)) {
+            coverage.importLog(shardNumber).expectSnapshot();
         }
         // From here until the stream is followed, a stop may interrupt the thread, because the next session can resume
         // at any point.
@@ -337,11 +337,11 @@ final class ShardCopy extends CopyThread {
                 // Copy all keys of a non-cluster source (null), or the slots of an established shard. A new shard
                 // copies the slots that it owns or imports, and must still have them afterwards.
                 if (migrations == null || takeover != null) {
-                    fullCopy.run(recordWriter, migrations == null ? null : ownedSlots());
+                    fullCopy.run(recordWriter, migrations == null ? null : ownedSlots(), ownedSlots());
                 } else {
-                    BitSet ownedOrImporting = prepareNewShard(session, recordWriter, migrations);
-                    fullCopy.run(recordWriter, ownedOrImporting);
-                    migrations.takeover().checkSlotsKept(ownedOrImporting);
+                    SlotView slots = prepareNewShard(generation, migrations);
+                    fullCopy.run(recordWriter, slots.ownedOrImporting(), slots.owned());
+                    migrations.takeover().checkSlotsKept(slots.ownedOrImporting());
                 }
             }
             forbidInterrupt();
@@ -371,18 +371,16 @@ final class ShardCopy extends CopyThread {
         }
     }
 
-    /** Prepares the target for the snapshot of a new shard, and returns the slots that the shard owns or imports. */
-    private BitSet prepareNewShard(
-            CopySession session, ShardRecordWriter recordWriter, SlotMigrationCoordinator migrations)
+    /** Waits until the snapshot of a new shard may be copied, and returns the shard's slots. */
+    private SlotView prepareNewShard(Generation generation, SlotMigrationCoordinator migrations)
             throws RetryLaterException, InterruptedException {
         SlotView slots = migrations.takeover().awaitOtherShards();
-        if (recordWriter.record().snapshotPosition() == 0 && !slots.owned().isEmpty()) {
-            // After an atomic slot migration, Redis does not replicate the removal of the slots' keys. So the target
-            // still has them all, although the new owner may have deleted some since. Delete them in all databases
-            // (-1).
-            new TargetSweep(session.primaries(), slots.owned(), context.selection()).deleteAll(-1);
+        if (migrations.mayMigrateAtomically() && migrations.takeover().hasImportedSinceSnapshot()) {
+            String reason = "the new shard has imported more slots since its snapshot";
+            receiver.abandon(generation, reason);
+            throw new RetryLaterException(reason);
         }
-        return slots.ownedOrImporting();
+        return slots;
     }
 
     /** The slots whose writes this shard's stream currently carries; all slots if the source is not a cluster. */

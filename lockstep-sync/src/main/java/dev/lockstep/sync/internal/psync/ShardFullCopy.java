@@ -8,12 +8,14 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyHashSet;
 import dev.lockstep.sync.internal.rdb.ModuleData;
+import dev.lockstep.sync.internal.rdb.RdbSplitter;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.FunctionLibraries;
 import dev.lockstep.sync.internal.sink.PreexistingKeys;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.SharedLibraries;
 import dev.lockstep.sync.internal.sink.TargetRefusedException;
+import dev.lockstep.sync.internal.sink.TargetSweep;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.KeyList;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
@@ -25,6 +27,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.BitSet;
 import java.util.HashSet;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -65,7 +68,7 @@ final class ShardFullCopy implements AutoCloseable {
 
     /** Records in the target that a new full copy has begun. The snapshot must have passed the {@link SnapshotChecks}. */
     void begin(ShardRecordWriter recordWriter, SuspectKeys suspectKeys)
-            throws RetryLaterException, InterruptedException {
+            throws RetryLaterException, InterruptedException, IOException {
         // With --existing wipe, the target is emptied only now, just before the first write.
         context.pendingWipe().runIfPending(session.primaries());
         session.evictions().recordBaseline();
@@ -81,7 +84,9 @@ final class ShardFullCopy implements AutoCloseable {
                 0,
                 0,
                 generation.id(),
-                SlotRange.of(session.slots().get()));
+                SlotRange.of(session.slots().get()),
+                RdbSplitter.factsOf(Objects.requireNonNull(generation.snapshot()))
+                        .slotImports());
         // Canaries are markers that later reveal data loss in the target.
         session.store().watchCanaries(initialRecord).write();
         recordWriter.write(initialRecord);
@@ -96,8 +101,9 @@ final class ShardFullCopy implements AutoCloseable {
      * Copies the snapshot, starting at the position saved in the shard's record, and then sets the record's phase to CATCH_UP.
      *
      * @param ownSlots the slots whose keys are copied; null if the source is not a cluster
+     * @param sweptSlots the slots in which the target must have no other keys than the snapshot's
      */
-    void run(ShardRecordWriter recordWriter, @Nullable BitSet ownSlots)
+    void run(ShardRecordWriter recordWriter, @Nullable BitSet ownSlots, BitSet sweptSlots)
             throws RetryLaterException, InterruptedException, IOException {
         ShardRecord record = recordWriter.record();
         session.progress().setPhase(record.phase());
@@ -116,11 +122,11 @@ final class ShardFullCopy implements AutoCloseable {
                 context.selection(),
                 context.allowedLosses(),
                 context.warnings());
-        KeyList preexisting = preexistingKeys();
+        TargetSweep sweep = new TargetSweep(session.primaries(), sweptSlots, context.selection());
+        KeyList preexisting = preexistingKeys(sweptSlots);
         // An empty target will have no keys to remove.
-        boolean isTargetEmpty = (preexisting != null && preexisting.isComplete())
-                ? preexisting.isEmpty()
-                : session.sweep().isKnownEmpty();
+        boolean isTargetEmpty =
+                (preexisting != null && preexisting.isComplete()) ? preexisting.isEmpty() : sweep.isKnownEmpty();
         // List the expiring keys only if exactly the shard's current slots are copied. A source that is not a cluster
         // (ownSlots is null) needs no list: one scan of the target finds its expiring keys.
         listsExpiringKeys = session.slots().get().equals(ownSlots);
@@ -133,11 +139,11 @@ final class ShardFullCopy implements AutoCloseable {
         session.progress().onSnapshotProgress(snapshot.length(), snapshot.length(), copier.keysRead());
         KeyHashSet snapshotKeys = observer.snapshotKeys;
         if (snapshotKeys != null) {
-            deleteAllExcept(snapshotKeys);
+            deleteAllExcept(snapshotKeys, sweep, preexisting);
             // If the keys' hashes do not fit into memory at once, each partition needs its own pass.
             while (snapshotKeys.nextPartition()) {
                 new SnapshotInspector(snapshot).forEach(observer::collect);
-                deleteAllExcept(snapshotKeys);
+                deleteAllExcept(snapshotKeys, sweep, preexisting);
             }
         }
         if (preexistingRequest != null) {
@@ -158,20 +164,19 @@ final class ShardFullCopy implements AutoCloseable {
                 .withPhase(ShardRecord.Phase.CATCH_UP));
     }
 
-    /** The keys that the target had in the shard's slots before this copy; null if they were not listed. */
-    private @Nullable KeyList preexistingKeys() throws RetryLaterException, InterruptedException {
-        return preexistingRequest == null
-                        || !preexistingRequest.isFor(session.slots().get())
+    /** The keys that the target had in these slots before this copy; null if they were not listed. */
+    private @Nullable KeyList preexistingKeys(BitSet slots) throws RetryLaterException, InterruptedException {
+        return preexistingRequest == null || !preexistingRequest.isFor(slots)
                 ? null
                 : preexistingRequest.await(session.primaries(), () -> session.checkHealth(generation));
     }
 
-    private void deleteAllExcept(KeyHashSet snapshotKeys) throws RetryLaterException, InterruptedException {
-        KeyList preexisting = preexistingKeys();
+    private static void deleteAllExcept(KeyHashSet snapshotKeys, TargetSweep sweep, @Nullable KeyList preexisting)
+            throws RetryLaterException, InterruptedException {
         if (preexisting != null) {
-            session.sweep().deleteAllExcept(snapshotKeys, preexisting);
+            sweep.deleteAllExcept(snapshotKeys, preexisting);
         } else {
-            session.sweep().deleteAllExcept(snapshotKeys);
+            sweep.deleteAllExcept(snapshotKeys);
         }
     }
 

@@ -1,11 +1,15 @@
 package dev.lockstep.sync.internal.psync;
 
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -28,6 +32,8 @@ final class SlotCoverage {
 
     private static final class ShardState {
         final String shardName;
+        final ShardViews views;
+        final ImportLog importLog = new ImportLog();
         BitSet slots;
         /** The slots that this shard has held, and that other shards have taken over since. */
         final BitSet transferredSlots = new BitSet();
@@ -44,6 +50,7 @@ final class SlotCoverage {
 
         ShardState(String shardName, BitSet slots) {
             this.shardName = shardName;
+            this.views = new ShardViews(shardName);
             this.slots = slots;
         }
 
@@ -52,12 +59,23 @@ final class SlotCoverage {
         }
     }
 
+    /**
+     * How a slot came to its holder.
+     *
+     * @param formerPrimaryId the node whose offset the former holder's copy had reached
+     * @param offset an offset of the new holder at which it owned the slot
+     */
+    record Handoff(String formerPrimaryId, long offset) {}
+
     /** The holder of a slot that no shard's stream covers. */
     static final int NO_HOLDER = -1;
 
     private final Map<Integer, ShardState> states = new HashMap<>();
     /** The holder of each slot. The array is replaced and never changed, so readers need no lock. */
     private volatile int[] holders = new int[0];
+
+    private final Map<Integer, Handoff> handoffs = new ConcurrentHashMap<>();
+    private final Set<String> failedExports = ConcurrentHashMap.newKeySet();
 
     private volatile @Nullable String orderLostReason;
 
@@ -100,6 +118,39 @@ final class SlotCoverage {
         Map<Integer, String> all = new HashMap<>();
         states.forEach((number, state) -> all.put(number, state.shardName));
         return all;
+    }
+
+    /** @throws RetryLaterException if the shard has just been removed */
+    synchronized ShardViews views(int shardNumber) throws RetryLaterException {
+        if (!states.containsKey(shardNumber)) {
+            throw new RetryLaterException("a source shard has left");
+        }
+        return stateOf(shardNumber).views;
+    }
+
+    /** Returns an empty log if the shard has just been removed. */
+    synchronized ImportLog importLog(int shardNumber) {
+        return states.containsKey(shardNumber) ? stateOf(shardNumber).importLog : new ImportLog();
+    }
+
+    /** A successful atomic import of a slot by a shard that does not hold it yet; null if none has been read. */
+    synchronized @Nullable ImportedKeys completedImportOf(int slot) {
+        return states.values().stream()
+                .filter(state -> !state.slots.get(slot))
+                .map(state -> state.importLog.completedImportOf(slot))
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** The latest handoff of each slot that has not been flushed since. The copies update this map. */
+    Map<Integer, Handoff> handoffs() {
+        return handoffs;
+    }
+
+    /** The names of the atomic migrations that their exporting shard has given up. The copies update this set. */
+    Set<String> failedExports() {
+        return failedExports;
     }
 
     private ShardState stateOf(int shardNumber) {

@@ -37,26 +37,17 @@ final class SlotGate {
     /** Waits for the threads of other shards, and makes this shard the holder of the slots that have migrated to it. */
     private final SlotTakeover takeover;
 
-    private final SlotImports imports;
-
     private final Supplier<Latencies> latencies;
-    private long lastWaitNanos;
 
-    SlotGate(
-            CopySession session, SlotCoverage coverage, SourceNodes nodes, SlotTakeover takeover, SlotImports imports) {
+    SlotGate(CopySession session, SlotCoverage coverage, SourceNodes nodes, SlotTakeover takeover) {
         this.shardNumber = session.shardNumber();
         this.coverage = coverage;
         this.selection = session.context().selection();
         this.nodes = nodes;
         this.nanoClock = session.context()::nowNanos;
         this.takeover = takeover;
-        this.imports = imports;
-        this.latencies = session::latencies;
-    }
 
-    /** Returns the handler of atomic slot migrations, which move whole slots at once. The gate only hands it to the caller. */
-    SlotImports imports() {
-        return imports;
+        this.latencies = session::latencies;
     }
 
     /**
@@ -87,7 +78,10 @@ final class SlotGate {
     }
 
     private static boolean isFlush(ReplicatedCommand command) {
-        return command == ReplicatedCommand.FLUSHALL || command == ReplicatedCommand.FLUSHDB;
+        return command == ReplicatedCommand.FLUSHALL
+                || command == ReplicatedCommand.FLUSHDB
+                || command == ReplicatedCommand.SFLUSH
+                || command == ReplicatedCommand.CLUSTER_FLUSHSLOT;
     }
 
     /**
@@ -97,15 +91,6 @@ final class SlotGate {
      * @throws SlotsMovedException if the unit's order relative to the other streams is unknown, which forces a new full copy
      */
     boolean awaitAdmission(ReplicationUnit unit) throws RetryLaterException, InterruptedException {
-        long startNanos = nanoClock.getAsLong();
-        try {
-            return decideAdmission(unit);
-        } finally {
-            lastWaitNanos = nanoClock.getAsLong() - startNanos;
-        }
-    }
-
-    private boolean decideAdmission(ReplicationUnit unit) throws RetryLaterException, InterruptedException {
         Set<Integer> slots = new HashSet<>();
         boolean onlyDeletes = true;
         for (int i = 0; i < unit.commandCount(); i++) {
@@ -121,7 +106,10 @@ final class SlotGate {
                 throw new SlotsMovedException("source shard " + coverage.shardName(shardNumber)
                         + " was flushed while slots were on their way");
             }
-            onlyDeletes &= command == ReplicatedCommand.DEL || command == ReplicatedCommand.UNLINK;
+            if (isFlush(command)) {
+                coverage.slots(shardNumber).stream().forEach(coverage.handoffs()::remove);
+            }
+            onlyDeletes &= ReplicatedCommand.isDelete(args);
             for (int keyIndex : command.keyPositions().indexesOrEmpty(args)) {
                 slots.add(args.slot(keyIndex));
             }
@@ -163,12 +151,12 @@ final class SlotGate {
         int holder = coverage.holder(args.slot(1));
         return holder != shardNumber
                 && holder != SlotCoverage.NO_HOLDER
-                && nodes.hasKey(coverage.shardName(holder), args.bytes(1));
+                && nodes.hasKey(coverage.shardName(holder), unit.database(0), args.bytes(1));
     }
 
-    /** Whether the last {@code awaitAdmission} took over a second longer than network latency explains, so that the copy now lags. */
-    boolean hasWaitedLong() {
-        return lastWaitNanos
+    /** Whether a wait that ends now took over a second longer than network latency explains, so that the copy now lags. */
+    boolean hasWaitedLong(long startNanos) {
+        return nanoClock.getAsLong() - startNanos
                 > LONG_WAIT_NANOS
                         + TimeUnit.MILLISECONDS.toNanos(latencies.get().allowanceMillis());
     }

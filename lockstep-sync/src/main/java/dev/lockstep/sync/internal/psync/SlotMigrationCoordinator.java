@@ -1,13 +1,15 @@
 package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.apply.ApplyPlanner;
-import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -18,7 +20,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>"Grace" is the extension of expiry times that a lagging copy writes, and removes once it has caught up.
  */
-final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks, SlotImports.ImportCallbacks {
+final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
+
+    private static final long FINAL_BYTES_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final CopySession session;
     private final ShardRecordWriter recordWriter;
@@ -31,6 +35,8 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks, 
     /** Blocks this shard's commands on slots that another shard still holds. */
     private final SlotGate slotGate;
 
+    private final SourceNodes nodes;
+    private final SuspectKeys suspectKeys;
     private final BooleanSupplier isStopped;
     // Null until set: the generation (the buffered snapshot and stream) once the copy has resumed, and the others once
     // it applies the stream.
@@ -38,19 +44,27 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks, 
     private @Nullable StreamApplier applier;
     private @Nullable ApplyPlanner planner;
     private @Nullable CatchUp catchUp;
+    private @Nullable AtomicMigrationFilter filter;
+
+    /** When no end of the stream was last known to be missing. */
+    private long lastCompleteNanos;
 
     SlotMigrationCoordinator(
             CopySession session,
             ShardRecordWriter recordWriter,
             SlotCoverage coverage,
             SourceNodes nodes,
+            SuspectKeys suspectKeys,
             BooleanSupplier isStopped) {
         this.session = session;
         this.recordWriter = recordWriter;
         this.coverage = coverage;
         this.isStopped = isStopped;
+        this.nodes = nodes;
+        this.suspectKeys = suspectKeys;
+        this.lastCompleteNanos = session.context().nowNanos();
         this.takeover = new SlotTakeover(session.shardNumber(), coverage, nodes, session.context()::nowNanos, this);
-        this.slotGate = new SlotGate(session, coverage, nodes, takeover, new SlotImports(this));
+        this.slotGate = new SlotGate(session, coverage, nodes, takeover);
     }
 
     SlotGate slotGate() {
@@ -61,26 +75,61 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks, 
         return takeover;
     }
 
-    /** Reads ahead in the buffered stream until it shows whether an atomic slot import has succeeded or failed. */
-    @Override
-    public SlotImports.Outcome awaitOutcome(String importName, ReplicationUnit startUnit)
-            throws RetryLaterException, InterruptedException, IOException {
-        return ImportEndFinder.await(importName, startUnit, Objects.requireNonNull(generation), session, this);
+    /** Creates the filter for the stream from the record's offset on. */
+    AtomicMigrationFilter newFilter() {
+        Generation current = Objects.requireNonNull(generation);
+        filter = new AtomicMigrationFilter(
+                session,
+                recordWriter,
+                current,
+                coverage,
+                nodes,
+                takeover,
+                new SlotExports(session, current, coverage, nodes, suspectKeys, this));
+        return filter;
     }
 
-    @Override
-    public void takeOver(BitSet slots) throws RetryLaterException, InterruptedException {
-        takeover.takeOverImported(
-                session.context().selection().restrictToSlots(slots).slots());
+    /**
+     * As {@link SlotTakeover#reconcile}.
+     *
+     * @throws SlotsMovedException if the shard has dissolved before its whole stream arrived
+     */
+    boolean reconcile() throws RetryLaterException, InterruptedException {
+        Objects.requireNonNull(filter).checkVersion();
+        boolean isSettled = takeover.reconcile();
+        long nowNanos = session.context().nowNanos();
+        if (withFinalMarker(receivedOffset())
+                        >= coverage.views(session.shardNumber()).finalOffset()
+                || session.slots().get().isEmpty()) {
+            lastCompleteNanos = nowNanos;
+        } else if (nowNanos - lastCompleteNanos > FINAL_BYTES_TIMEOUT_NANOS) {
+            throw new SlotsMovedException("source shard " + coverage.shardName(session.shardNumber())
+                    + " gave away its last slot before all its writes had arrived");
+        }
+        return isSettled;
     }
 
-    @Override
-    public boolean coversSlot(int slot) {
+    /** The replicas of a dissolving Redis shard may disconnect just before its last marker, which changes no data. */
+    private long withFinalMarker(long offset) throws RetryLaterException {
+        int markerBytes = filter == null ? 0 : filter.successMarkerBytes();
+        return markerBytes > 0
+                        && offset + markerBytes
+                                == coverage.views(session.shardNumber()).finalOffset()
+                ? offset + markerBytes
+                : offset;
+    }
+
+    boolean mayMigrateAtomically() {
+        return nodes.hasVersion(version -> version.isValkey() ? version.atLeast(9, 0) : version.atLeast(8, 4));
+    }
+
+    boolean coversSlot(int slot) {
         return coverage.holder(slot) == session.shardNumber();
     }
 
-    void setGeneration(Generation generation) {
+    void setGeneration(Generation generation) throws IOException, InterruptedException {
         this.generation = generation;
+        coverage.importLog(session.shardNumber()).open(generation, recordWriter.record());
     }
 
     void setStream(StreamApplier applier, ApplyPlanner planner, CatchUp catchUp) {
@@ -90,7 +139,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks, 
     }
 
     @Override
-    public void checkHealth() throws RetryLaterException {
+    public void checkHealth() throws RetryLaterException, InterruptedException {
         if (isStopped.getAsBoolean()) {
             throw new RetryLaterException("it is being stopped");
         }
@@ -111,10 +160,12 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks, 
     }
 
     /** Shows this copy's progress to the copies of the other shards. */
-    void publishProgress() {
+    void publishProgress() throws RetryLaterException, InterruptedException {
         if (applier != null) {
+            applier.awaitSuspectKeysStored(); // a shard that takes slots over reads them
             // The last argument: unless the copy is live (caught up), its expiry times may have grace.
-            coverage.setAppliedOffset(session.shardNumber(), applier.appliedOffset(), !recordWriter.isLive());
+            coverage.setAppliedOffset(
+                    session.shardNumber(), withFinalMarker(applier.appliedOffset()), !recordWriter.isLive());
         }
     }
 
@@ -131,6 +182,15 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks, 
     /** Adds the slots to the shard's progress record in the target, and schedules the removal of any grace from their keys. */
     @Override
     public void onSlotsGained(BitSet slots, boolean mayHaveGrace) throws RetryLaterException, InterruptedException {
+        if (applier != null && mayMigrateAtomically()) {
+            // Such a migration does not write the keys again, so they stay suspect.
+            SuspectKeyStore store = session.suspectKeyStore();
+            KeySelection selection = session.context().selection();
+            store.readOfAllShards().stream()
+                    .filter(key -> selection.selectsUserKey(key) && slots.get(selection.sourceSlot(key.bytes())))
+                    .forEach(suspectKeys::add);
+            store.persist(suspectKeys);
+        }
         recordWriter.addSlots(slots, mayHaveGrace);
         if (mayHaveGrace && catchUp != null) {
             catchUp.restoreTimesAgain();

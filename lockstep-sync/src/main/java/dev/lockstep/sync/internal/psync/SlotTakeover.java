@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.key.SlotImport;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import java.util.BitSet;
@@ -37,7 +38,7 @@ final class SlotTakeover {
 
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
     private static final long RECHECK_NANOS = TimeUnit.SECONDS.toNanos(5);
-    private static final long GOSSIP_MILLIS = 50;
+    private static final long GOSSIP_MILLIS = 20;
 
     /** What the takeover needs from the shard's copy. */
     interface TakeoverCallbacks {
@@ -71,6 +72,9 @@ final class SlotTakeover {
 
     private long admittedOffset = -1;
     private long lastReconcileNanos;
+
+    /** The offset of the shard's primary at the last {@link #readOwnView}. */
+    private long ownViewOffset;
 
     SlotTakeover(
             int shardNumber,
@@ -113,9 +117,12 @@ final class SlotTakeover {
     /**
      * Takes over the slots of an atomic slot import, after the former holders' copies have applied all their commands on them.
      *
-     * @throws SlotsMovedException if the slots have migrated again since
+     * @param slots the import's slots that this process copies
+     * @param offset where the import ends in this shard's stream
+     * @throws SlotsMovedException if the target may have other data in these slots than the shard has imported
      */
-    void takeOverImported(BitSet slots) throws RetryLaterException, InterruptedException {
+    void takeOverImported(SlotImport migration, BitSet slots, long offset)
+            throws RetryLaterException, InterruptedException {
         long startNanos = nanoClock.getAsLong();
         for (List<Integer> remaining = notYetHeld(slots); !remaining.isEmpty(); remaining = notYetHeld(slots)) {
             MovedSlotDecision.Views views = readViews(Set.copyOf(remaining));
@@ -125,10 +132,21 @@ final class SlotTakeover {
                 startNanos = nanoClock.getAsLong();
             } else if (nanoClock.getAsLong() - startNanos > RECHECK_NANOS) {
                 throw new SlotsMovedException("slots that source shard " + coverage.shardName(shardNumber)
-                        + " imported at once moved on before the copy had followed them");
+                        + " imported atomically moved on before the copy had followed them");
             } else {
                 Thread.sleep(GOSSIP_MILLIS); // the former owner learns of the change by gossip
             }
+        }
+        // The slots may have been taken over before the stream came this far.
+        boolean isFollowed = slots.stream()
+                .mapToObj(coverage.handoffs()::get)
+                .allMatch(handoff -> handoff != null
+                        && handoff.offset() >= offset
+                        && (migration.sourceId().isEmpty()
+                                || migration.sourceId().equals(handoff.formerPrimaryId())));
+        if (!isFollowed || coverage.failedExports().contains(migration.name())) {
+            throw new SlotsMovedException("source shard " + coverage.shardName(shardNumber)
+                    + " imported slots atomically, and the copy could not follow their former primary up to that move");
         }
     }
 
@@ -142,7 +160,9 @@ final class SlotTakeover {
     /** The slots as the shard's primary reports them. */
     SlotView readOwnView() throws RetryLaterException, InterruptedException {
         try {
-            return nodes.readSlots(coverage.shardName(shardNumber)).slots();
+            SourceNodes.SlotsAtPosition own = coverage.views(shardNumber).read(nodes);
+            ownViewOffset = own.position().offset();
+            return own.slots();
         } catch (SlotsMovedException e) {
             if (coverage.slots(shardNumber).isEmpty()) {
                 throw new RetryLaterException("nothing is left to be copied: " + e.getMessage());
@@ -167,7 +187,7 @@ final class SlotTakeover {
                 holders.put(slot, holder);
             }
             if (holder != shardNumber && holder != SlotCoverage.NO_HOLDER && !holderViews.containsKey(holder)) {
-                holderViews.put(holder, nodes.readSlots(coverage.shardName(holder)));
+                holderViews.put(holder, coverage.views(holder).read(nodes));
             }
         }
         return new MovedSlotDecision.Views(ownView, holders, holderViews);
@@ -202,7 +222,7 @@ final class SlotTakeover {
                 views.holderViews().entrySet()) {
             String shard = coverage.shardName(each.getKey());
             String replicationId = each.getValue().position().history();
-            if (!nodes.readSlots(shard).position().history().equals(replicationId)) {
+            if (!coverage.views(each.getKey()).read(nodes).position().history().equals(replicationId)) {
                 throw new RetryLaterException(
                         "source shard " + shard + " failed over while another one takes its slots");
             }
@@ -222,6 +242,12 @@ final class SlotTakeover {
                 ordered.set(slot);
                 if (decision == MovedSlotDecision.TAKE_OVER) {
                     gained.set(slot);
+                    SourceNodes.SlotsAtPosition former = views.holderViews().get(holder);
+                    coverage.handoffs()
+                            .put(
+                                    slot,
+                                    new SlotCoverage.Handoff(
+                                            former == null ? "" : former.slots().id(), ownViewOffset));
                     mayHaveGrace |= holder != SlotCoverage.NO_HOLDER && coverage.delaysExpiry(holder);
                 }
             }
@@ -268,7 +294,7 @@ final class SlotTakeover {
         Map<Integer, SourceNodes.SlotsAtPosition> holderViews = new HashMap<>();
         for (Map.Entry<Integer, String> other : coverage.shardNames().entrySet()) {
             if (other.getKey() != shardNumber && !coverage.slots(other.getKey()).isEmpty()) {
-                holderViews.put(other.getKey(), nodes.readSlots(other.getValue()));
+                holderViews.put(other.getKey(), coverage.views(other.getKey()).read(nodes));
             }
         }
         for (SourceNodes.SlotsAtPosition other : holderViews.values()) {
@@ -285,16 +311,16 @@ final class SlotTakeover {
         return ownView;
     }
 
-    /**
-     * Checks a new shard before it makes its snapshot, which would hold only a part of a running import.
-     *
-     * @throws RetryLaterException if an atomic slot import is running
-     */
-    void checkNoImport() throws RetryLaterException, InterruptedException {
-        if (RunningImports.existAt(nodes, coverage.shardName(shardNumber))) {
-            throw new RetryLaterException("source shard " + coverage.shardName(shardNumber)
-                    + " imports whole slots at once; its full copy begins when that has ended");
+    /** Whether an atomic import has succeeded between the shard's snapshot and the last {@link #readOwnView}. */
+    boolean hasImportedSinceSnapshot() throws RetryLaterException, InterruptedException {
+        ImportLog log = coverage.importLog(shardNumber);
+        for (long startNanos = nanoClock.getAsLong(); !log.readAhead(ownViewOffset); Thread.sleep(GOSSIP_MILLIS)) {
+            callbacks.checkHealth();
+            if (nanoClock.getAsLong() - startNanos > RECHECK_NANOS) {
+                throw new RetryLaterException("the stream after the snapshot of a new shard has not arrived yet");
+            }
         }
+        return log.hasCompletedImportUpTo(ownViewOffset);
     }
 
     /**

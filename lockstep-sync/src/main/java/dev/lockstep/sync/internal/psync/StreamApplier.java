@@ -89,6 +89,8 @@ final class StreamApplier {
      */
     private final @Nullable SlotGate slotGate;
 
+    private final @Nullable AtomicMigrationFilter migrationFilter;
+
     private final UnknownCommandResolver unknownCommands;
     /** Reports changed keys to the listeners of the whole copy, such as a running comparison of source and target. */
     private final ChangedKeyReporter sharedChangeReporter;
@@ -119,7 +121,8 @@ final class StreamApplier {
             SuspectKeys suspectKeys,
             Inspector inspector,
             FlushGuard flushGuard,
-            @Nullable SlotGate slotGate) {
+            @Nullable SlotGate slotGate,
+            @Nullable AtomicMigrationFilter migrationFilter) {
         CopyContext context = session.context();
         this.translator = new KeyTranslator(session.reader(), context.selection());
         this.planner = planner;
@@ -138,6 +141,7 @@ final class StreamApplier {
         this.inspector = inspector;
         this.flushGuard = flushGuard;
         this.slotGate = slotGate;
+        this.migrationFilter = migrationFilter;
         this.unknownCommands = new UnknownCommandResolver(session.reader(), context.warnings());
         this.sharedChangeReporter = new ChangedKeyReporter(context.changedKeys(), context.selection());
         this.shardChangeReporter = new ChangedKeyReporter(changedKeys, context.selection());
@@ -173,11 +177,6 @@ final class StreamApplier {
         return suspectKeys.consistentOffset();
     }
 
-    /** The latest offset from which a later session may read the stream. */
-    long resumeOffset() {
-        return slotGate == null ? appliedOffset() : slotGate.imports().resumeOffset(appliedOffset());
-    }
-
     /** Notifies its listeners of the keys of each unit that is queued. */
     KeyChangeNotifier changedKeys() {
         return changedKeys;
@@ -205,7 +204,7 @@ final class StreamApplier {
                 : primaries.roundTripTime().scaleBatchSize(MAX_UNSHARDED_QUEUE_BYTES);
         long freeBytes = Math.min(maxBytes, memory.bytesPerShard(MemoryBudget.Use.QUEUE)) - queue.heapBytes();
         if (freeBytes > 0) {
-            rewriteAndEnqueue(unitReader.read(freeBytes, hasQueued || !mayWait ? 0 : IDLE_WAIT_NANOS));
+            filterAndEnqueue(unitReader.read(freeBytes, hasQueued || !mayWait ? 0 : IDLE_WAIT_NANOS));
         }
         sender.sendAndReceive(freeBytes > 0 && !unitReader.isExhausted());
         // Keep reserved only the memory that exceeds this shard's own budget.
@@ -224,27 +223,43 @@ final class StreamApplier {
         reservation.releaseOverLimit();
     }
 
-    /**
-     * Queues a batch. In a cluster source, the units of an atomic slot import (a migration of whole slots into this shard) are rewritten
-     * first.
-     */
-    private void rewriteAndEnqueue(List<ReplicationUnit> batch)
+    /** Queues a batch, without the commands of atomic slot migrations. */
+    private void filterAndEnqueue(List<ReplicationUnit> batch)
             throws RetryLaterException, InterruptedException, IOException {
-        if (slotGate == null) {
+        if (migrationFilter == null) {
             enqueueWithFlushGuard(batch);
             return;
         }
-        List<ReplicationUnit> rewritten = new ArrayList<>(batch.size());
+        long startNanos = nanoClock.getAsLong();
+        List<ReplicationUnit> filtered = new ArrayList<>(batch.size());
         for (ReplicationUnit unit : batch) {
-            // The unit has a marker of such an import. All earlier units must be applied before it is rewritten.
-            if (SlotImports.hasEvent(unit)) {
-                enqueueAll(rewritten);
-                rewritten = new ArrayList<>();
-                drain();
+            if (AtomicMigrationFilter.isBarrier(unit)) {
+                applyAndClear(filtered);
             }
-            rewritten.add(slotGate.imports().rewrite(unit));
+            filtered.add(migrationFilter.filter(unit));
+            if (migrationFilter.isPositionDue()) {
+                applyAndClear(filtered);
+                awaitSuspectKeysStored();
+                migrationFilter.storePosition(unit);
+            }
         }
-        enqueueAll(rewritten);
+        if (!filtered.isEmpty()) {
+            requireNotLate(startNanos);
+        }
+        enqueueAll(filtered);
+    }
+
+    private void applyAndClear(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException {
+        enqueueAll(units);
+        units.clear();
+        drain();
+    }
+
+    /** After a long wait, keys may expire in the target before their writes arrive, unless the planner is extending expiry times. */
+    private void requireNotLate(long waitStartNanos) throws RetryLaterException {
+        if (slotGate != null && !planner.delaysExpiry() && slotGate.hasWaitedLong(waitStartNanos)) {
+            throw new RetryLaterException("what waited for another source shard is late now");
+        }
     }
 
     /** Queues a batch. Before a flush, applies all earlier units and runs the guard, which may pause the copy by throwing. */
@@ -307,16 +322,13 @@ final class StreamApplier {
         // The unit uses a migrating slot, so wait for the other source shard's earlier writes.
         if (slotGate != null && !slotGate.usesOnlyOwnSlots(sourceUnit) && !isAlreadyApplied(unit, plan)) {
             drain();
+            long startNanos = nanoClock.getAsLong();
             if (!slotGate.awaitAdmission(sourceUnit)) {
                 // The gate says to skip the unit. An entry without commands only advances the offset.
                 queue.add(unit.endOffset(), Map.of());
                 return;
             }
-            // After a long wait, keys may expire in the target before their writes arrive, unless the planner is
-            // extending expiry times.
-            if (!planner.delaysExpiry() && slotGate.hasWaitedLong()) {
-                throw new RetryLaterException("what waited for another source shard is late now");
-            }
+            requireNotLate(startNanos);
         }
         if (plan.isSlotLocal()) {
             reportReplayed(unit.endOffset(), plan.commandsBySlot());

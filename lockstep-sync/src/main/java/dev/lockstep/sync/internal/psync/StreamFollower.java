@@ -131,7 +131,8 @@ final class StreamFollower {
                 suspectKeys,
                 catchUp,
                 flushGuard,
-                migrations == null ? null : migrations.slotGate());
+                migrations == null ? null : migrations.slotGate(),
+                migrations == null ? null : migrations.newFilter());
         if (migrations != null) {
             migrations.setStream(applier, planner, catchUp);
         }
@@ -177,7 +178,7 @@ final class StreamFollower {
                 // reconcile() takes over the slots that have moved to this shard, and returns whether the slots are
                 // settled.
                 slotsSettled = migrations.takeover().isReconcileDue(RECONCILE_INTERVAL_NANOS)
-                        ? migrations.takeover().reconcile()
+                        ? migrations.reconcile()
                         : slotsSettled;
             }
             suspectKeys.setAppliedOffset(applier.appliedOffset());
@@ -216,7 +217,7 @@ final class StreamFollower {
             }
             // Store the offset that the replicas have confirmed as the resume point, and free the buffered stream
             // before it.
-            if (durable.poll(applier.resumeOffset(), context.nowNanos())) {
+            if (durable.poll(applier.appliedOffset(), context.nowNanos())) {
                 applier.awaitSuspectKeysStored();
                 recordWriter.write(recordWriter
                         .record()

@@ -47,11 +47,19 @@ final class SuspectKeyStore {
     }
 
     List<DatabaseKey> read() throws RetryLaterException, InterruptedException {
+        return readWithPrefix(prefix);
+    }
+
+    List<DatabaseKey> readOfAllShards() throws RetryLaterException, InterruptedException {
+        return readWithPrefix(new byte[0]);
+    }
+
+    private List<DatabaseKey> readWithPrefix(byte[] wanted) throws RetryLaterException, InterruptedException {
         List<DatabaseKey> keys = new ArrayList<>();
         for (Reply each :
                 connection.call("SMEMBERS", metadataKeys.suspectKeysKey()).elements()) {
             byte[] text = each.bytes();
-            if (text != null && Arrays.mismatch(text, prefix) == prefix.length) {
+            if (text != null && Arrays.mismatch(text, wanted) == wanted.length) {
                 keys.add(parse(text));
             }
         }
@@ -66,16 +74,10 @@ final class SuspectKeyStore {
     }
 
     private DatabaseKey parse(byte[] text) {
-        int space = prefix.length;
-        while (space < text.length && text[space] != ' ') {
-            space++;
-        }
+        String[] parts = new String(text, StandardCharsets.ISO_8859_1).split(" ", 3);
         try {
-            String database = new String(text, prefix.length, space - prefix.length, StandardCharsets.US_ASCII);
-            return DatabaseKey.of(
-                    Integer.parseInt(database),
-                    Arrays.copyOfRange(text, Math.min(space + 1, text.length), text.length));
-        } catch (NumberFormatException e) {
+            return DatabaseKey.of(Integer.parseInt(parts[1]), parts[2].getBytes(StandardCharsets.ISO_8859_1));
+        } catch (NumberFormatException | IndexOutOfBoundsException e) {
             throw new OperatorNeededException("The set " + metadataKeys.suspectKeysKey()
                     + " in the target has a member that no copy has written. Delete the" + " keys that begin with "
                     + metadataKeys.prefix() + " for a new full copy");

@@ -1,10 +1,12 @@
 package dev.lockstep.sync.internal.rdb;
 
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.sync.internal.key.KeyText;
+import dev.lockstep.sync.internal.key.SlotImport;
+import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
+import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -166,11 +168,27 @@ public final class RdbSplitter {
 
     private void readVendorOpcode(int code, long position) throws IOException, InterruptedException {
         if (code == SLOT_IMPORT && facts.format().isValkey()) {
-            throw new SlotsMovedException("the source made its snapshot while whole slots were on their way to it");
-        } else if (code != TEMPLATE || !facts.format().mayContain(RdbType.HASH_TEMPLATE_ARRAY_REF.since())) {
+            readSlotImport(position);
+        } else if (code == TEMPLATE && facts.format().mayContain(RdbType.HASH_TEMPLATE_ARRAY_REF.since())) {
+            templates.skip(window);
+        } else {
             throw unknownOpcode(code, position);
         }
-        templates.skip(window);
+    }
+
+    private void readSlotImport(long position) throws IOException, InterruptedException {
+        String name = readAuxText();
+        BitSet slots = new BitSet();
+        for (long ranges = window.readCount(); ranges > 0; ranges--) {
+            long first = window.readCount();
+            long last = window.readCount();
+            if (first > last || last >= KeySlot.COUNT) {
+                throw new RdbDamageException("the import at byte " + position + " has the slots " + first + "-" + last);
+            }
+            slots.set((int) first, (int) last + 1);
+        }
+        facts.addSlotImport(new SlotImport(String.valueOf(name), "", SlotRange.of(slots)));
+        facts.addImportRecord(position, window.position());
     }
 
     private OperatorNeededException unknownOpcode(int code, long position) throws IOException, InterruptedException {
@@ -227,6 +245,13 @@ public final class RdbSplitter {
         String value = readAuxText();
         if (name != null && value != null) {
             facts.addAuxField(name, value);
+        }
+        if ("cluster-asm-task".equals(name) && value != null && value.contains(":import:")) {
+            try {
+                facts.addSlotImport(SlotImport.ofRedisTask(value));
+            } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
+                // A server ignores it too. The import's end marker then forces a new full copy.
+            }
         }
     }
 

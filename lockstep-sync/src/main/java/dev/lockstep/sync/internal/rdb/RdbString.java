@@ -40,7 +40,7 @@ public final class RdbString {
         return length;
     }
 
-    byte[] copy() {
+    public byte[] copy() {
         return Arrays.copyOfRange(data, from, from + length);
     }
 

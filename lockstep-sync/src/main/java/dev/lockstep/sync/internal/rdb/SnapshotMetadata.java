@@ -1,8 +1,12 @@
 package dev.lockstep.sync.internal.rdb;
 
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.key.SlotImport;
+import dev.lockstep.topology.internal.KeySlot;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -15,7 +19,10 @@ public final class SnapshotMetadata {
 
     private final Map<String, String> auxFields = new LinkedHashMap<>();
     private final Set<String> skippedModuleTypes = new LinkedHashSet<>();
+    private final List<SlotImport> slotImports = new ArrayList<>();
     private @Nullable RdbFormat format;
+    private long importRecordsStart;
+    private long importRecordsEnd;
 
     void setFormat(RdbFormat newFormat) {
         format = newFormat;
@@ -37,6 +44,31 @@ public final class SnapshotMetadata {
     /** The types of modules that had {@link ModuleData data} beside the keys, as far as it has been read. */
     public Set<String> skippedModuleTypes() {
         return skippedModuleTypes;
+    }
+
+    void addSlotImport(SlotImport slotImport) {
+        if (slotImports.size() < KeySlot.COUNT) {
+            slotImports.add(slotImport);
+        }
+    }
+
+    /** The atomic slot imports that were running. The snapshot has only a part of their data. */
+    public List<SlotImport> slotImports() {
+        return List.copyOf(slotImports);
+    }
+
+    void addImportRecord(long start, long end) {
+        importRecordsStart = importRecordsEnd == 0 ? start : importRecordsStart;
+        importRecordsEnd = end;
+    }
+
+    /** The position of Valkey's records of those imports, which are adjacent; 0 if there are none. */
+    public long importRecordsStart() {
+        return importRecordsStart;
+    }
+
+    public long importRecordsEnd() {
+        return importRecordsEnd;
     }
 
     /** Its RDB format; known once the first item was read. */

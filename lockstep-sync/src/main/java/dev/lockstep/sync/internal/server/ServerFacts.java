@@ -84,6 +84,11 @@ public record ServerFacts(
         }
     }
 
+    public boolean mayHaveClusterDatabases() {
+        ServerVersion version = ServerVersion.of(info);
+        return version.isValkey() && version.atLeast(9, 0);
+    }
+
     /** Whether the server removes keys by itself when its memory is used up. */
     public boolean mayEvict() {
         String policy = text("maxmemory_policy");

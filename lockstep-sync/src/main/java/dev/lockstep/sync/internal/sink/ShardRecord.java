@@ -3,7 +3,9 @@ package dev.lockstep.sync.internal.sink;
 import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.key.SlotImport;
 import dev.lockstep.topology.SlotRange;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +27,7 @@ import java.util.stream.Stream;
  * @param repairs how often single keys have been copied again since the full copy
  * @param snapshotId the id of the snapshot to which {@code snapshotPosition} belongs
  * @param slots the slots whose writes this shard's stream carries, as far as it has been applied
+ * @param imports the atomic slot imports that are running at the offset
  */
 public record ShardRecord(
         int shardNumber,
@@ -36,7 +39,8 @@ public record ShardRecord(
         long snapshotPosition,
         int repairs,
         String snapshotId,
-        List<SlotRange> slots) {
+        List<SlotRange> slots,
+        List<SlotImport> imports) {
 
     /** What a key-by-key copy, which has no snapshot, stores as the snapshot id. */
     public static final String KEYWISE = "keywise";
@@ -65,6 +69,7 @@ public record ShardRecord(
 
     public ShardRecord {
         slots = List.copyOf(slots);
+        imports = List.copyOf(imports);
     }
 
     /** Whether this record belongs to a key-by-key copy, which scans the source instead of using PSYNC. */
@@ -83,7 +88,8 @@ public record ShardRecord(
                 snapshotPosition,
                 repairs,
                 snapshotId,
-                slots);
+                slots,
+                imports);
     }
 
     public ShardRecord withPosition(String newReplicationId, long newOffset, int newDatabase) {
@@ -97,7 +103,8 @@ public record ShardRecord(
                 snapshotPosition,
                 repairs,
                 snapshotId,
-                slots);
+                slots,
+                imports);
     }
 
     public ShardRecord withSlots(List<SlotRange> newSlots) {
@@ -111,12 +118,38 @@ public record ShardRecord(
                 snapshotPosition,
                 repairs,
                 snapshotId,
-                newSlots);
+                newSlots,
+                imports);
+    }
+
+    public ShardRecord withImports(List<SlotImport> newImports) {
+        return new ShardRecord(
+                shardNumber,
+                copyId,
+                phase,
+                replicationId,
+                offset,
+                database,
+                snapshotPosition,
+                repairs,
+                snapshotId,
+                slots,
+                newImports);
     }
 
     public ShardRecord withSnapshotPosition(long newPosition) {
         return new ShardRecord(
-                shardNumber, copyId, phase, replicationId, offset, database, newPosition, repairs, snapshotId, slots);
+                shardNumber,
+                copyId,
+                phase,
+                replicationId,
+                offset,
+                database,
+                newPosition,
+                repairs,
+                snapshotId,
+                slots,
+                imports);
     }
 
     public ShardRecord withRepairCounted() {
@@ -130,7 +163,8 @@ public record ShardRecord(
                 snapshotPosition,
                 repairs + 1,
                 snapshotId,
-                slots);
+                slots,
+                imports);
     }
 
     /**
@@ -176,7 +210,8 @@ public record ShardRecord(
                     Long.parseLong(field(fields, SNAPSHOT_POSITION_FIELD)),
                     Integer.parseInt(field(fields, REPAIRS_FIELD)),
                     field(fields, "snapshot"),
-                    parseRanges(field(fields, "slots")));
+                    parseRanges(field(fields, "slots")),
+                    parseImports(fields.getOrDefault("imports", "")));
         } catch (IllegalArgumentException e) {
             throw new OperatorNeededException(
                     "The target's record of source shard " + shardNumber + " says \"" + text
@@ -193,6 +228,26 @@ public record ShardRecord(
             throw new IllegalArgumentException("it has no " + name);
         }
         return value;
+    }
+
+    private static List<SlotImport> parseImports(String text) {
+        List<SlotImport> imports = new ArrayList<>();
+        for (String each : text.isEmpty() ? new String[0] : text.split(";", -1)) {
+            String[] parts = each.split(":", -1);
+            if (parts.length != 3) {
+                throw new IllegalArgumentException("an import is not NAME:SOURCE:SLOTS");
+            }
+            imports.add(new SlotImport(parts[0], parts[1], parseRanges(parts[2])));
+        }
+        return imports;
+    }
+
+    private String formatImports() {
+        return imports.isEmpty()
+                ? ""
+                : imports.stream()
+                        .map(each -> each.name() + ":" + each.sourceId() + ":" + formatRanges(each.slots()))
+                        .collect(Collectors.joining(";", " imports=", ""));
     }
 
     /** The opposite of {@link #formatRanges}. */
@@ -216,15 +271,16 @@ public record ShardRecord(
     @Override
     public String toString() {
         return String.join(
-                " ",
-                COPY_ID_FIELD + "=" + copyId,
-                "phase=" + phase,
-                REPLICATION_ID_FIELD + "=" + replicationId,
-                "offset=" + offset,
-                "database=" + database,
-                SNAPSHOT_POSITION_FIELD + "=" + snapshotPosition,
-                REPAIRS_FIELD + "=" + repairs,
-                "snapshot=" + snapshotId,
-                "slots=" + formatRanges(slots));
+                        " ",
+                        COPY_ID_FIELD + "=" + copyId,
+                        "phase=" + phase,
+                        REPLICATION_ID_FIELD + "=" + replicationId,
+                        "offset=" + offset,
+                        "database=" + database,
+                        SNAPSHOT_POSITION_FIELD + "=" + snapshotPosition,
+                        REPAIRS_FIELD + "=" + repairs,
+                        "snapshot=" + snapshotId,
+                        "slots=" + formatRanges(slots))
+                + formatImports();
     }
 }

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.sink;
 /** Maps each slot of the target to its connection. */
 public interface SlotRouting {
 
-    /** Whether the target is a cluster: a command's keys must share a slot, and there is only one database. */
+    /** Whether the target is a cluster: a command's keys must share a slot. */
     boolean isSharded();
 
     /** The owner of a slot. If the target is not a cluster, its only primary. */

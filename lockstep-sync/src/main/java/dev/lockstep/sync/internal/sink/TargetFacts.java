@@ -27,12 +27,16 @@ record TargetFacts(TargetCapabilities capabilities, RdbFormat format) {
             throws RetryLaterException, InterruptedException {
 
         return new TargetFacts(
-                new TargetCapabilities(sharded, sharded ? 1 : databases(node), unknownCommands(node)),
+                new TargetCapabilities(sharded, databases(node, sharded), unknownCommands(node)),
                 RdbFormat.ofPayload(payload));
     }
 
-    private static int databases(ServerConnection node) throws RetryLaterException, InterruptedException {
-        String databases = node.setting("databases");
+    private static int databases(ServerConnection node, boolean sharded)
+            throws RetryLaterException, InterruptedException {
+        if (sharded && !node.facts().mayHaveClusterDatabases()) {
+            return 1;
+        }
+        String databases = node.setting(sharded ? "cluster-databases" : "databases");
         return databases == null ? countDatabases(node) : Integer.parseInt(databases);
     }
 
@@ -49,7 +53,7 @@ record TargetFacts(TargetCapabilities capabilities, RdbFormat format) {
                 validCount = next;
             }
         }
-        node.call(RespCommand.select(0));
+        node.resetDatabase(validCount - 1);
         return validCount;
     }
 

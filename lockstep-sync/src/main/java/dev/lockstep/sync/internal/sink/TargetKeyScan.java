@@ -140,11 +140,6 @@ public final class TargetKeyScan {
     }
 
     private List<NodeDatabase> databasesToScan(boolean onlyExpiring) throws RetryLaterException, InterruptedException {
-        if (primaries.isSharded() && !onlyExpiring) {
-            return primaries.all().stream()
-                    .map(primary -> new NodeDatabase(primary, 0))
-                    .toList();
-        }
         // The lease key must not count as an expiring key. It may expire at any time, so PTTL is sent before and after
         // INFO keyspace. MULTI is no option, since a server that is out of memory would refuse it.
         TargetNode leaseNode = primaries.nodeOf(0);

@@ -248,6 +248,20 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         return readFacts().stream().mapToLong(ServerFacts::keyCount).sum();
     }
 
+    /** Selects a database on the connections to all primaries. The caller must {@link #resetDatabase} afterwards. */
+    public void selectDatabase(int database) throws RetryLaterException, InterruptedException {
+        if (database != 0) {
+            ServerConnection.callEach(connections(), i -> RespCommand.select(database));
+        }
+    }
+
+    /** Returns to database 0 from the given database. */
+    public void resetDatabase(int database) throws RetryLaterException, InterruptedException {
+        if (database != 0) {
+            ServerConnection.callEach(connections(), i -> RespCommand.select(0));
+        }
+    }
+
     /** The connection for the copy's records: to the owner of slot 0, always in database 0. */
     public ServerConnection recordsConnection() {
         return recordsNode.connection();

@@ -16,6 +16,8 @@ import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.NodeLine;
 import dev.lockstep.topology.internal.ServerVersion;
 import java.time.Duration;
 import java.util.BitSet;
@@ -23,6 +25,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -62,16 +65,7 @@ public final class SourceNodes implements AutoCloseable {
      * @throws SlotsMovedException if there is no such shard any more
      */
     public SlotsAtPosition readSlots(String shard) throws RetryLaterException, InterruptedException {
-        ServerConnection node = connectionToClusterShard(shard);
-        node.send(RespCommand.of("MULTI"));
-        node.send(RespCommand.of("CLUSTER", "NODES"));
-        node.send(RespCommand.of("INFO", "replication"));
-        List<Reply> replies = node.call("EXEC").elements();
-        if (replies.size() != 2) {
-            throw new OperatorNeededException("The primary of source shard " + shard
-                    + " does not answer CLUSTER NODES and INFO in a transaction. Grant the user of the"
-                    + " source +multi, +exec, +info and +cluster|nodes");
-        }
+        List<Reply> replies = readNodesAndReplication(connectionToClusterShard(shard), shard);
         try {
             SlotView slots = SlotView.parse(String.valueOf(replies.get(0).string()));
             Position position = replies.get(1).primaryPosition();
@@ -85,9 +79,59 @@ public final class SourceNodes implements AutoCloseable {
         }
     }
 
+    private static List<Reply> readNodesAndReplication(ServerConnection node, String shard)
+            throws RetryLaterException, InterruptedException {
+        node.send(RespCommand.of("MULTI"));
+        node.send(RespCommand.of("CLUSTER", "NODES"));
+        node.send(RespCommand.of("INFO", "replication"));
+        List<Reply> replies = node.call("EXEC").elements();
+        if (replies.size() != 2) {
+            throw new OperatorNeededException("The primary of source shard " + shard
+                    + " does not answer CLUSTER NODES and INFO in a transaction. Grant the user of the"
+                    + " source +multi, +exec, +info and +cluster|nodes");
+        }
+        return replies;
+    }
+
+    /**
+     * The end of a shard's stream, after its primary has given away its last slot and become a replica in another shard. The node reports
+     * its former position until it has loaded that shard's snapshot.
+     *
+     * @param earlier what the node reported while it was a primary
+     * @return null if the node is in any other state
+     */
+    public @Nullable SlotsAtPosition readFinalPosition(String shard, Node formerPrimary, SlotsAtPosition earlier)
+            throws RetryLaterException, InterruptedException {
+        List<Reply> replies = readNodesAndReplication(connectionTo(formerPrimary), shard);
+        SlotView view = SlotView.of(replies.get(0), formerPrimary.address());
+        // After a failover, the node's new primary is one that had no slots.
+        boolean joinedOtherShard = NodeLine.parseAll(
+                        String.valueOf(replies.get(0).string()))
+                .stream()
+                .anyMatch(line -> line.isMyself()
+                        && line.primaryId() != null
+                        && !earlier.slots()
+                                .others()
+                                .getOrDefault(line.primaryId(), new BitSet())
+                                .isEmpty());
+        InfoText info = replies.get(1).info();
+        String replicationId = earlier.position().history();
+        long offset = info.number("master_repl_offset", -1);
+        return joinedOtherShard
+                        && replicationId.equals(info.fields().get("master_replid"))
+                        && offset >= earlier.position().offset()
+                ? new SlotsAtPosition(
+                        new SlotView(earlier.slots().id(), new BitSet(), Map.of(), Map.of(), view.others()),
+                        new Position(replicationId, offset))
+                : null;
+    }
+
     /** Whether the primary of a shard of a Redis Cluster has a key. */
-    public boolean hasKey(String shard, byte[] key) throws RetryLaterException, InterruptedException {
-        Reply reply = connectionToClusterShard(shard).callOrError(RespCommand.of(EXISTS, key));
+    public boolean hasKey(String shard, int database, byte[] key) throws RetryLaterException, InterruptedException {
+        ServerConnection node = connectionToClusterShard(shard);
+        node.selectDatabase(database);
+        Reply reply = node.callOrError(RespCommand.of(EXISTS, key));
+        node.resetDatabase(database);
         if (reply instanceof Reply.Failure failure) {
             if (failure.code().isRedirect()) {
                 return false; // the node lacks the key, or its whole slot
@@ -110,12 +154,16 @@ public final class SourceNodes implements AutoCloseable {
      * @throws RetryLaterException if it cannot be connected to, or no primary is known
      */
     public ServerConnection connectionTo(String name) throws RetryLaterException, InterruptedException {
-        Shard shard = source.shard(name);
-        Node primary = shard == null ? null : shard.primary();
+        Node primary = primaryOf(name);
         if (primary == null || !primary.reachable()) {
             throw new RetryLaterException("source shard " + name + " has no primary that answers");
         }
         return connectionTo(primary);
+    }
+
+    public @Nullable Node primaryOf(String name) {
+        Shard shard = source.shard(name);
+        return shard == null ? null : shard.primary();
     }
 
     /** Returns the cached connection to a node, or a new connection if it is missing or lost. */
@@ -153,6 +201,14 @@ public final class SourceNodes implements AutoCloseable {
         return shard != null
                 && shard.nodes()
                         .anyMatch(node -> ServerVersion.parse(node.version()).isRedisBefore(7, 0));
+    }
+
+    /** Whether any node of the source was last seen with such a release. It asks no server. */
+    public boolean hasVersion(Predicate<ServerVersion> condition) {
+        return source.shards().stream()
+                .flatMap(Shard::nodes)
+                .map(node -> ServerVersion.parse(node.version()))
+                .anyMatch(condition);
     }
 
     public Deployment deployment() {

@@ -67,4 +67,14 @@ class PrimarySampleTest {
         assertThat(PrimarySample.areSlotsStable(answers)).isFalse();
         assertThat(PrimarySample.toMoment(Instant.EPOCH, answers)).isNull();
     }
+
+    @Test
+    void aSlotThatTwoClaimGoesToTheHigherEpoch() {
+        PrimarySample importer =
+                new PrimarySample(new Position("b", 0), 1, "b :1@2 myself,master - 0 0 2 connected 6-9", 0, 0);
+
+        assertThat(moment(answer("a", "0-7", ""), importer).shards())
+                .extracting(shard -> shard.slots().toString())
+                .containsExactly("0-5", "6-9");
+    }
 }

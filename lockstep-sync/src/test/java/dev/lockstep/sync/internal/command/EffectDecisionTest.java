@@ -145,7 +145,7 @@ class EffectDecisionTest {
             FLUSHDB                                     > flush database
             SFLUSH 0 5 7 7 SYNC                         > flush 0-5 7-7
             CLUSTER FLUSHSLOT 9 ASYNC                   > flush 9-9
-            TRIMSLOTS RANGES 1 0 100                    > SlotEvent
+            TRIMSLOTS RANGES 1 0 100                    > flush 0-100
             CLUSTER SYNCSLOTS CONF x                    > SlotEvent
             FUNCTION LOAD code                          > functions: FUNCTION LOAD REPLACE code
             FUNCTION LOAD REPLACE code                  > functions: FUNCTION LOAD REPLACE code

@@ -18,7 +18,8 @@ class CopyMethodTest {
 
     private static CopyMethod.Kind way(Way wanted, PsyncSupport.Verdict verdict, boolean renamed, String... snapshots) {
         List<ShardRecord> records = Stream.of(snapshots)
-                .map(snapshot -> new ShardRecord(1, 1, ShardRecord.Phase.LIVE, "h", 0, 0, 0, 0, snapshot, List.of()))
+                .map(snapshot ->
+                        new ShardRecord(1, 1, ShardRecord.Phase.LIVE, "h", 0, 0, 0, 0, snapshot, List.of(), List.of()))
                 .toList();
         return CopyMethod.of(wanted, new PsyncSupport(verdict, "why"), renamed, records)
                 .kind();

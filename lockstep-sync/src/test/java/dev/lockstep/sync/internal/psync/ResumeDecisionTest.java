@@ -19,7 +19,7 @@ class ResumeDecisionTest {
     private static final SpoolState ANOTHER_SNAPSHOT = new SpoolState(false, "other", false);
 
     private static ShardRecord record(ShardRecord.Phase phase) {
-        return new ShardRecord(1, 7, phase, "a".repeat(40), 100, 0, 0, 0, "first", List.of());
+        return new ShardRecord(1, 7, phase, "a".repeat(40), 100, 0, 0, 0, "first", List.of(), List.of());
     }
 
     private static ResumeDecision decide(ShardRecord.Phase phase, SpoolState arrived) {

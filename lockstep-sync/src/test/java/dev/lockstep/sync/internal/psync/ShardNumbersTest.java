@@ -33,7 +33,8 @@ class ShardNumbersTest {
     }
 
     private static ShardRecord record(int shardNumber, String history, SlotRange... slots) {
-        return new ShardRecord(shardNumber, 7, ShardRecord.Phase.LIVE, history, 10, 0, 0, 0, "", List.of(slots));
+        return new ShardRecord(
+                shardNumber, 7, ShardRecord.Phase.LIVE, history, 10, 0, 0, 0, "", List.of(slots), List.of());
     }
 
     @Test

@@ -3,7 +3,6 @@ package dev.lockstep.sync.internal.rdb;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.sync.internal.rdb.RdbSplitter.Item;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -103,8 +102,6 @@ final class RdbFuzz {
             return true;
         } catch (OperatorNeededException e) {
             assertThat(e).hasMessageContaining("snapshot").hasMessageMatching("(?s).{40,900}");
-            return false;
-        } catch (SlotsMovedException e) { // a byte has become the one that announces a slot on its way
             return false;
         }
     }

@@ -6,8 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.key.SlotImport;
 import dev.lockstep.sync.internal.rdb.RdbSplitter.Item;
+import dev.lockstep.topology.SlotRange;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
@@ -15,6 +16,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -499,13 +501,18 @@ class RdbSplitterTest {
     }
 
     @Test
-    void aSnapshotWithAPartOfASlotIsMadeAnewLater() {
+    void aSnapshotNamesItsRunningImports() throws Exception {
         byte[] snapshot = RdbBytes.of("VALKEY080")
-                .set("before", "1")
-                .octets(243)
+                .octets(243, 1, 'j')
                 .length(1)
+                .length(7)
+                .length(300)
+                .set("key", "1")
                 .end();
-        assertThatThrownBy(() -> walk(splitter(snapshot))).isInstanceOf(SlotsMovedException.class);
+
+        assertThat(RdbSplitter.factsOf(SnapshotBytes.of(snapshot, 0, snapshot.length))
+                        .slotImports())
+                .containsExactly(new SlotImport("j", "", List.of(new SlotRange(7, 300))));
     }
 
     @Test

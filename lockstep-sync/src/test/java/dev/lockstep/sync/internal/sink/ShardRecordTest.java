@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.key.SlotImport;
 import dev.lockstep.topology.SlotRange;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -27,7 +28,8 @@ class ShardRecordTest {
             99,
             5,
             "f00",
-            List.of(new SlotRange(0, 5), new SlotRange(9, 9)));
+            List.of(new SlotRange(0, 5), new SlotRange(9, 9)),
+            List.of());
 
     @Test
     void aRecordIsReadAsItWasWritten() {
@@ -94,5 +96,19 @@ class ShardRecordTest {
                 .isTrue();
         assertThat(MetadataKeys.isMetadataKey(ByteBuffer.wrap("lockstep".getBytes(StandardCharsets.UTF_8))))
                 .isFalse();
+    }
+
+    @Test
+    void runningImportsAreAnOptionalField() {
+        String stored = RECORD + " imports=one:node:7-7,9-20;two::30-40";
+
+        ShardRecord read = ShardRecord.parse(RECORD.shardNumber(), stored, MetadataKeys.UNNAMED);
+
+        assertThat(read.imports())
+                .containsExactly(
+                        new SlotImport("one", "node", List.of(new SlotRange(7, 7), new SlotRange(9, 20))),
+                        new SlotImport("two", "", List.of(new SlotRange(30, 40))));
+        assertThat(read).hasToString(stored);
+        assertThat(RECORD.toString()).doesNotContain("imports");
     }
 }

@@ -1,0 +1,224 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.SlotImport;
+import dev.lockstep.sync.internal.server.SlotView;
+import dev.lockstep.sync.internal.source.SourceNodes;
+import dev.lockstep.sync.internal.spool.Generation;
+import java.io.IOException;
+import java.util.BitSet;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Keeps the keys of atomically migrated slots in the target, although their former shard deletes them. Confined to one thread. */
+final class SlotExports {
+
+    /* Valkey marks nothing in the exporting shard's stream, and replicates its cleanup as one DEL or UNLINK per key. Such a command is an
+     * ordinary deletion if the shard still owned the slot after the command had arrived, or if another write to the slot follows.
+     *
+     * The remaining deletions are the last ordinary ones, followed by the cleanup. The new owner's stream separates them: a key that it
+     * has imported and not deleted existed at the handoff, so the cleanup has begun by that key. If only a sample of the imported keys is
+     * known, the keys before the first match become suspect. They are few, since import and cleanup go through the slots in order. */
+
+    private static final long MIN_QUERY_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(25);
+    private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(30);
+    private static final long POLL_MILLIS = 10;
+
+    private final CopySession session;
+    private final Generation generation;
+    private final SlotCoverage coverage;
+    private final SourceNodes nodes;
+    private final SuspectKeys suspectKeys;
+    private final SlotTakeover.TakeoverCallbacks callbacks;
+
+    private long nextQueryNanos;
+    private @Nullable Ownership ownership;
+
+    /** The shard's slots at one time, and what has been found out since about those that it has given away. */
+    private static final class Ownership {
+        final SlotView view;
+        final long offset;
+
+        /** The view was read after all units up to this offset had run. */
+        long validUntilOffset;
+
+        @Nullable
+        TrailingDeletes trailingDeletes;
+
+        /** The slots whose trailing deletions are skipped from now on. */
+        final BitSet keptSlots = new BitSet();
+
+        /** The slots that have migrated key by key. */
+        final BitSet keywiseSlots = new BitSet();
+
+        Ownership(SourceNodes.SlotsAtPosition sample, long receivedOffset) {
+            view = sample.slots();
+            offset = sample.position().offset();
+            validUntilOffset = receivedOffset;
+        }
+    }
+
+    SlotExports(
+            CopySession session,
+            Generation generation,
+            SlotCoverage coverage,
+            SourceNodes nodes,
+            SuspectKeys suspectKeys,
+            SlotTakeover.TakeoverCallbacks callbacks) {
+        this.session = session;
+        this.generation = generation;
+        this.coverage = coverage;
+        this.nodes = nodes;
+        this.suspectKeys = suspectKeys;
+        this.callbacks = callbacks;
+        this.nextQueryNanos = session.context().nowNanos();
+    }
+
+    /** Whether a unit of a Valkey shard deletes a key that may only have moved. Units must come in stream order. */
+    boolean shouldSkip(ReplicationUnit unit) throws RetryLaterException, InterruptedException, IOException {
+        if (!TrailingDeletes.isSingleDelete(unit)) {
+            return false;
+        }
+        int slot = unit.command(0).slot(1);
+        if (coverage.holder(slot) != session.shardNumber()) {
+            return false;
+        }
+        Ownership current = ownershipAfter(unit);
+        if (current.view.owned().get(slot) || !trailingDeletes(current, unit).contains(slot, unit.endOffset())) {
+            return false;
+        }
+        ImportedKeys imported = findImport(current, slot);
+        if (imported == null) {
+            return current.keptSlots.get(slot);
+        }
+        DatabaseKey key = DatabaseKey.of(unit.database(0), unit.command(0).bytes(1));
+        if (imported.contains(key)) {
+            current.keptSlots.or(imported.slots());
+            return true;
+        }
+        KeySelection selection = session.context().selection();
+        if (!imported.isComplete() && selection.selectsSourceKey(key)) {
+            suspectKeys.add(selection.toTargetKey(key));
+        }
+        return !imported.isComplete();
+    }
+
+    /** Whether a unit that was just skipped is the last of a cleanup. */
+    boolean endsCleanup(ReplicationUnit unit) {
+        return ownership != null
+                && ownership.trailingDeletes != null
+                && ownership.trailingDeletes.lastOffset() == unit.endOffset();
+    }
+
+    /**
+     * Handles Redis' marker of a successful export.
+     *
+     * @throws SlotsMovedException if the new owner's stream lacks the import, as after a failover to a lagging replica
+     */
+    void requireImported(SlotImport export, ReplicationUnit marker) throws RetryLaterException, InterruptedException {
+        BitSet slots = export.slotSet();
+        slots.and(coverage.slots(session.shardNumber()));
+        int slot = slots.nextSetBit(0);
+        if (slot >= 0 && coverage.completedImportOf(slot) == null) {
+            Ownership current = ownershipAfter(marker);
+            if (findImport(current, slot) == null && !current.keptSlots.get(slot)) {
+                throw new SlotsMovedException("slot " + slot + " moved atomically, and its new owner lacks that move");
+            }
+        }
+    }
+
+    private Ownership ownershipAfter(ReplicationUnit unit) throws RetryLaterException, InterruptedException {
+        if (ownership == null || unit.endOffset() > ownership.validUntilOffset) {
+            TimeUnit.NANOSECONDS.sleep(nextQueryNanos - session.context().nowNanos());
+            nextQueryNanos = session.context().nowNanos() + MIN_QUERY_INTERVAL_NANOS;
+            long receivedOffset = generation.endOffset();
+            ownership = new Ownership(coverage.views(session.shardNumber()).read(nodes), receivedOffset);
+        }
+        return ownership;
+    }
+
+    private TrailingDeletes trailingDeletes(Ownership current, ReplicationUnit first)
+            throws RetryLaterException, InterruptedException, IOException {
+        if (current.trailingDeletes != null) {
+            return current.trailingDeletes;
+        }
+        BitSet lostSlots = coverage.slots(session.shardNumber());
+        lostSlots.andNot(current.view.owned());
+        TrailingDeletes deletes = new TrailingDeletes(lostSlots);
+        deletes.append(first);
+        CommandStream ahead = new CommandStream(
+                generation.stream(), first.endOffset(), first.databaseAfter(), CommandStream.MAX_BULK_BYTES);
+        long progressNanos = session.context().nowNanos();
+        for (long offset = first.endOffset(); offset < current.offset; ) {
+            ReplicationUnit unit = ahead.next(0);
+            if (unit == null) {
+                awaitStream(progressNanos);
+            } else {
+                deletes.append(unit);
+                offset = unit.endOffset();
+                progressNanos = session.context().nowNanos();
+            }
+        }
+        current.validUntilOffset = Math.max(current.validUntilOffset, current.offset);
+        current.trailingDeletes = deletes;
+        return deletes;
+    }
+
+    /** Returns the import of a slot that has left. If there is none, the slot is among the kept or the keywise slots afterwards. */
+    private @Nullable ImportedKeys findImport(Ownership current, int slot)
+            throws RetryLaterException, InterruptedException {
+        if (current.keptSlots.get(slot) || current.keywiseSlots.get(slot)) {
+            return null;
+        }
+        ImportedKeys known = coverage.completedImportOf(slot);
+        if (known != null) {
+            return known;
+        }
+        BitSet slotsOfOwner = current.view.others().values().stream()
+                .filter(slots -> slots.get(slot))
+                .findFirst()
+                .orElseThrow(() ->
+                        new SlotsMovedException("slot " + slot + " has left its shard, and no other shard has it"));
+        for (int other : coverage.shardNames().keySet()) {
+            BitSet theirSlots =
+                    current.view.others().getOrDefault(coverage.views(other).primaryId(), new BitSet());
+            if (other == session.shardNumber() || !(theirSlots.isEmpty() || theirSlots.get(slot))) {
+                continue;
+            }
+            ImportLog log = coverage.importLog(other);
+            SourceNodes.SlotsAtPosition sample = coverage.views(other).read(nodes);
+            if (sample.slots().ownsOrImports(slot)
+                    && readUpTo(log, sample.position().offset())) {
+                slotsOfOwner.stream()
+                        .filter(each -> log.completedImportOf(each) == null)
+                        .forEach(current.keywiseSlots::set);
+                return log.completedImportOf(slot);
+            }
+        }
+        current.keptSlots.or(slotsOfOwner); // the owner is a new shard, whose snapshot will replace them
+        return null;
+    }
+
+    /** Returns false if the shard has no stream yet. */
+    private boolean readUpTo(ImportLog log, long offset) throws RetryLaterException, InterruptedException {
+        for (long startNanos = session.context().nowNanos(); !log.readAhead(offset); awaitStream(startNanos)) {
+            if (log.awaitsSnapshot()) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private void awaitStream(long sinceNanos) throws RetryLaterException, InterruptedException {
+        callbacks.checkHealth();
+        if (session.context().nowNanos() - sinceNanos > TIMEOUT_NANOS) {
+            throw new SlotsMovedException("slots have moved, and the end of that move did not reach the spool");
+        }
+        Thread.sleep(POLL_MILLIS);
+    }
+}
