@@ -197,7 +197,9 @@ class PropertiesTest {
                         "LOCKSTEP_DURABILITY_REPLICA=1",
                         "LOCKSTEP_NEARCACHE_PRICES_SIZE=1",
                         "LOCKSTEP_CACHE_PRICES_DATABSE=never-older",
-                        "LOCKSTEP_CACHE_DICT_DETAILS_FOLLOW=dict(id)", "LOCKSTEP_MAX_WAITING_THREADS=5", "LOCKSTEP_HELD_CALLS=5",
+                        "LOCKSTEP_CACHE_DICT_DETAILS_FOLLOW=dict(id)",
+                        "LOCKSTEP_MAX_WAITING_THREADS=5",
+                        "LOCKSTEP_HELD_CALLS=5",
                         "LOCKSTEP_ENABLED=true",
                         "LOCKSTEP_TOKEN=secret")
                 .withPropertyValues("lockstep.held.calls=6")
@@ -207,7 +209,10 @@ class PropertiesTest {
                         .containsEntry("LOCKSTEP_TIMOUT", "Did you mean LOCKSTEP_TIMEOUT?")
                         .containsEntry("LOCKSTEP_WAIT_FOR_FAILOVR", "Did you mean LOCKSTEP_WAITFORFAILOVER?")
                         .containsEntry("LOCKSTEP_DURABILITY_REPLICA", "Did you mean lockstep.durability.replicas?")
-                        .hasEntrySatisfying("LOCKSTEP_CACHE_DICT_DETAILS_FOLLOW", advice -> assertThat(advice).contains("lockstep.cache.[dict_details].follow")).containsKeys("LOCKSTEP_NEARCACHE_PRICES_SIZE", "LOCKSTEP_CACHE_PRICES_DATABSE"));
+                        .hasEntrySatisfying(
+                                "LOCKSTEP_CACHE_DICT_DETAILS_FOLLOW",
+                                advice -> assertThat(advice).contains("lockstep.cache.[dict_details].follow"))
+                        .containsKeys("LOCKSTEP_NEARCACHE_PRICES_SIZE", "LOCKSTEP_CACHE_PRICES_DATABSE"));
     }
 
     @Test

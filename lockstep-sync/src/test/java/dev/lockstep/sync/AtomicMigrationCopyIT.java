@@ -186,6 +186,29 @@ class AtomicMigrationCopyIT {
         }
     }
 
+    @Test
+    void aKeyThatExpiresWhileItsNewShardIsCopiedIsRepaired() throws Exception {
+        try (MigratingCluster source = new MigratingCluster(0, 40);
+                LocalDeployment target = LocalRedis.standalone().start();
+                Sync sync =
+                        Copies.inStep(Copies.slow(source.redis, target, spool).keysPerSecond(200), BOUND)) {
+            String renewed = key(25, "renewed");
+            source.from.command("HSET", renewed, "old", "1");
+            LocalServer added = source.redis.addShard();
+            added.command("CONFIG", "SET", "repl-diskless-sync-delay", "3");
+            source.from.command("EXPIRE", renewed, "16"); // shorter than the throttled snapshot
+            source.between(source.from, added, 0, 19).start().complete();
+            added.command("EVAL", "for i = 1, 5000 do redis.call('SET', KEYS[1] .. i, 1) end", "1", key(0, "slow"));
+            Awaitility.await().atMost(BOUND).until(() -> Copies.count(target, key(0, "slow")) > 0);
+
+            source.between(source.from, added, 20, 39).start().complete();
+            added.command("HSET", renewed, "new", "1");
+            added.command("EXPIRE", renewed, "3600");
+
+            assertEndsEqual(sync, source, target);
+        }
+    }
+
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
     @SuppressWarnings("try")

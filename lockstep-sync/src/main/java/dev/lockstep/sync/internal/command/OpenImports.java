@@ -14,6 +14,7 @@ public final class OpenImports {
     private final Map<String, SlotImport> byName = new LinkedHashMap<>();
     private final BitSet slots = new BitSet();
     private int database;
+    private boolean databaseHasChanged;
 
     /** Takes the imports and the selected database at the offset from which the stream is read. */
     public OpenImports(List<SlotImport> imports, int database) {
@@ -36,6 +37,8 @@ public final class OpenImports {
                 event.startsOrEndsImport() ? byName.remove(event.migration().name()) : null;
         if (ended != null) {
             slots.andNot(ended.slotSet());
+        } else if (event.startsOrEndsImport() && databaseHasChanged) {
+            throw mixedDatabases(); // the import began before this stream
         }
         return ended;
     }
@@ -48,10 +51,15 @@ public final class OpenImports {
      */
     public void checkDatabase(ReplicationUnit unit) {
         if (!isEmpty() && unit.databaseAfter() != database) {
-            throw new SlotsMovedException(
-                    "slots moved atomically while several databases were in use, and Valkey may then replicate writes to the wrong database");
+            throw mixedDatabases();
         }
+        databaseHasChanged |= unit.databaseAfter() != database;
         database = unit.databaseAfter();
+    }
+
+    private static SlotsMovedException mixedDatabases() {
+        return new SlotsMovedException(
+                "slots moved atomically while several databases were in use, and Valkey may then replicate writes to the wrong database");
     }
 
     public boolean isEmpty() {

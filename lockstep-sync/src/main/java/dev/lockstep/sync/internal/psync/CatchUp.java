@@ -206,6 +206,16 @@ final class CatchUp implements StreamApplier.Inspector {
         restoreTask = null;
     }
 
+    /** Handles keys that another shard's copy has written: they may lack grace, and their expiry times are unknown. */
+    void onKeysInherited() throws RetryLaterException, InterruptedException {
+        expiringKeys.close();
+        lateWrites.markUnscanned();
+        if (recordWriter.phase() == ShardRecord.Phase.CATCH_UP || lateWrites.needsScan()) {
+            recordWriter.writePhase(ShardRecord.Phase.BEHIND);
+            fallBehind(false);
+        }
+    }
+
     private boolean hasReachedSource(StreamApplier applier) {
         return earlyExpiryDetector == null || applier.enqueuedOffset() >= goalOffset;
     }

@@ -85,8 +85,8 @@ final class ExpiryTable {
         return scanned;
     }
 
-    void markScanned() {
-        scanned = true;
+    void setScanned(boolean isScanned) {
+        scanned = isScanned;
     }
 
     /** Forgets everything, for a new full copy. */

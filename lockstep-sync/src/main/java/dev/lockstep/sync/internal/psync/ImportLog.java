@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.rdb.RdbSplitter;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
+import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -101,13 +102,17 @@ final class ImportLog {
         }
     }
 
-    /** Appends what the spool has, up to an offset. Returns whether the log has reached it. */
-    boolean readAhead(long endOffset) throws RetryLaterException, InterruptedException {
+    /** Appends what the spool has, up to a position. Returns whether the log has reached it. */
+    boolean readAhead(Position end) throws RetryLaterException, InterruptedException {
+        long endOffset = end.offset();
         Generation origin;
         CommandStream stream;
         synchronized (this) {
             origin = generation;
-            if (origin == null || offset >= Math.min(endOffset, origin.endOffset())) {
+            if (origin == null || !origin.replicationId().equals(end.history())) {
+                return false;
+            }
+            if (offset >= Math.min(endOffset, origin.endOffset())) {
                 return offset >= endOffset;
             }
             stream = new CommandStream(origin.stream(), offset, database, CommandStream.MAX_BULK_BYTES);
@@ -123,6 +128,10 @@ final class ImportLog {
         } catch (IOException e) {
             throw new RetryLaterException("the spool of an importing shard has changed: " + e.getMessage());
         }
+    }
+
+    synchronized long offset() {
+        return offset;
     }
 
     /** The earliest successful import of a slot that has not been taken over; null if there is none. */

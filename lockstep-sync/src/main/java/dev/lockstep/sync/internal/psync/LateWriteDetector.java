@@ -63,7 +63,11 @@ final class LateWriteDetector {
 
     /** Call it when a scan that began while {@link #needsScan} was true has passed all keys to {@link #recordExpiry}. */
     void markScanned() {
-        table.markScanned();
+        table.setScanned(true);
+    }
+
+    void markUnscanned() {
+        table.setScanned(false);
     }
 
     /**

@@ -324,6 +324,9 @@ final class ShardCopy extends CopyThread {
                 checkSnapshot(session, generation, stored);
                 fullCopy.begin(recordWriter, suspectKeys);
                 expiries.clear();
+                if (coverage != null) {
+                    ownedSlots().stream().forEach(coverage.handoffs()::remove);
+                }
             } else {
                 // This shard needs no new snapshot, so the other shards need not wait for one.
                 barrier.onStreamResumed(shardNumber, () -> receiver.isStreaming() || receiver.isSpoolFull());
@@ -375,7 +378,7 @@ final class ShardCopy extends CopyThread {
     private SlotView prepareNewShard(Generation generation, SlotMigrationCoordinator migrations)
             throws RetryLaterException, InterruptedException {
         SlotView slots = migrations.takeover().awaitOtherShards();
-        if (migrations.mayMigrateAtomically() && migrations.takeover().hasImportedSinceSnapshot()) {
+        if (migrations.takeover().hasImportedSinceSnapshot()) {
             String reason = "the new shard has imported more slots since its snapshot";
             receiver.abandon(generation, reason);
             throw new RetryLaterException(reason);

@@ -176,7 +176,7 @@ final class ShardSupervisor {
                     SlotView view = nodes.readSlots(shard.name()).slots();
                     if (!view.isStable()
                             || !view.owned().equals(SlotRange.toSet(shard.slots()))
-                            || RunningImports.existAt(nodes, shard.name())) {
+                            || nodes.isImportingAtomically(shard.name())) {
                         copier.reportBlocked("slots of source shard " + shard.name()
                                 + " are moving; a new full copy begins when they have stopped");
                         return false;

@@ -143,7 +143,7 @@ final class SlotCoverage {
                 .orElse(null);
     }
 
-    /** The latest handoff of each slot that has not been flushed since. The copies update this map. */
+    /** The latest handoff of each slot since its holder's snapshot. The copies update this map. */
     Map<Integer, Handoff> handoffs() {
         return handoffs;
     }

@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.key.SlotImport;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.concurrent.TimeUnit;
@@ -89,12 +90,15 @@ final class SlotExports {
             return false;
         }
         Ownership current = ownershipAfter(unit);
-        if (current.view.owned().get(slot) || !trailingDeletes(current, unit).contains(slot, unit.endOffset())) {
+        if (current.view.owned().get(slot)) {
             return false;
         }
         ImportedKeys imported = findImport(current, slot);
+        if (current.keywiseSlots.get(slot) || !trailingDeletes(current, unit).contains(slot, unit.endOffset())) {
+            return false;
+        }
         if (imported == null) {
-            return current.keptSlots.get(slot);
+            return true;
         }
         DatabaseKey key = DatabaseKey.of(unit.database(0), unit.command(0).bytes(1));
         if (imported.contains(key)) {
@@ -192,8 +196,7 @@ final class SlotExports {
             }
             ImportLog log = coverage.importLog(other);
             SourceNodes.SlotsAtPosition sample = coverage.views(other).read(nodes);
-            if (sample.slots().ownsOrImports(slot)
-                    && readUpTo(log, sample.position().offset())) {
+            if (sample.slots().ownsOrImports(slot) && readUpTo(log, sample.position())) {
                 slotsOfOwner.stream()
                         .filter(each -> log.completedImportOf(each) == null)
                         .forEach(current.keywiseSlots::set);
@@ -205,8 +208,13 @@ final class SlotExports {
     }
 
     /** Returns false if the shard has no stream yet. */
-    private boolean readUpTo(ImportLog log, long offset) throws RetryLaterException, InterruptedException {
-        for (long startNanos = session.context().nowNanos(); !log.readAhead(offset); awaitStream(startNanos)) {
+    private boolean readUpTo(ImportLog log, Position end) throws RetryLaterException, InterruptedException {
+        long progressNanos = session.context().nowNanos();
+        for (long offset = log.offset(); !log.readAhead(end); awaitStream(progressNanos)) {
+            if (offset != log.offset()) {
+                offset = log.offset();
+                progressNanos = session.context().nowNanos();
+            }
             if (log.awaitsSnapshot()) {
                 return false;
             }

@@ -106,9 +106,6 @@ final class SlotGate {
                 throw new SlotsMovedException("source shard " + coverage.shardName(shardNumber)
                         + " was flushed while slots were on their way");
             }
-            if (isFlush(command)) {
-                coverage.slots(shardNumber).stream().forEach(coverage.handoffs()::remove);
-            }
             onlyDeletes &= ReplicatedCommand.isDelete(args);
             for (int keyIndex : command.keyPositions().indexesOrEmpty(args)) {
                 slots.add(args.slot(keyIndex));

@@ -96,7 +96,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
      */
     boolean reconcile() throws RetryLaterException, InterruptedException {
         Objects.requireNonNull(filter).checkVersion();
-        boolean isSettled = takeover.reconcile();
+        boolean isSettled = takeover.reconcile(Objects.requireNonNull(applier).enqueuedOffset());
         long nowNanos = session.context().nowNanos();
         if (withFinalMarker(receivedOffset())
                         >= coverage.views(session.shardNumber()).finalOffset()
@@ -117,10 +117,6 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
                                 == coverage.views(session.shardNumber()).finalOffset()
                 ? offset + markerBytes
                 : offset;
-    }
-
-    boolean mayMigrateAtomically() {
-        return nodes.hasVersion(version -> version.isValkey() ? version.atLeast(9, 0) : version.atLeast(8, 4));
     }
 
     boolean coversSlot(int slot) {
@@ -182,7 +178,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
     /** Adds the slots to the shard's progress record in the target, and schedules the removal of any grace from their keys. */
     @Override
     public void onSlotsGained(BitSet slots, boolean mayHaveGrace) throws RetryLaterException, InterruptedException {
-        if (applier != null && mayMigrateAtomically()) {
+        if (applier != null && nodes.mayMigrateAtomically()) {
             // Such a migration does not write the keys again, so they stay suspect.
             SuspectKeyStore store = session.suspectKeyStore();
             KeySelection selection = session.context().selection();
@@ -195,5 +191,10 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
         if (mayHaveGrace && catchUp != null) {
             catchUp.restoreTimesAgain();
         }
+    }
+
+    @Override
+    public void onKeysInherited() throws RetryLaterException, InterruptedException {
+        Objects.requireNonNull(catchUp).onKeysInherited();
     }
 }

@@ -5,13 +5,17 @@ import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.sync.internal.key.SlotImport;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
+import dev.lockstep.topology.Position;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntPredicate;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -57,6 +61,9 @@ final class SlotTakeover {
          * @param mayHaveGrace whether their keys may have expiry times with grace
          */
         void onSlotsGained(BitSet slots, boolean mayHaveGrace) throws RetryLaterException, InterruptedException;
+
+        /** Called after an atomic import, whose keys another shard's copy has written. */
+        void onKeysInherited() throws RetryLaterException, InterruptedException;
     }
 
     private final int shardNumber;
@@ -73,8 +80,11 @@ final class SlotTakeover {
     private long admittedOffset = -1;
     private long lastReconcileNanos;
 
-    /** The offset of the shard's primary at the last {@link #readOwnView}. */
-    private long ownViewOffset;
+    /** The result of the last {@link #readOwnView}. */
+    private SourceNodes.@Nullable SlotsAtPosition latestOwnView;
+
+    /** An earlier one, whose offset the stream had not reached at the last {@link #reconcile}. */
+    private SourceNodes.@Nullable SlotsAtPosition pendingOwnView;
 
     SlotTakeover(
             int shardNumber,
@@ -110,7 +120,7 @@ final class SlotTakeover {
             }
         }
         awaitHolders(views);
-        takeOverMigrated(views);
+        takeOverMigrated(views, slots::contains);
         admittedOffset = receivedOffset;
     }
 
@@ -128,7 +138,7 @@ final class SlotTakeover {
             MovedSlotDecision.Views views = readViews(Set.copyOf(remaining));
             if (remaining.stream().allMatch(slot -> MovedSlotDecision.of(views, slot) == MovedSlotDecision.TAKE_OVER)) {
                 awaitHolders(views);
-                takeOverMigrated(views);
+                takeOverMigrated(views, slots::get);
                 startNanos = nanoClock.getAsLong();
             } else if (nanoClock.getAsLong() - startNanos > RECHECK_NANOS) {
                 throw new SlotsMovedException("slots that source shard " + coverage.shardName(shardNumber)
@@ -137,7 +147,7 @@ final class SlotTakeover {
                 Thread.sleep(GOSSIP_MILLIS); // the former owner learns of the change by gossip
             }
         }
-        // The slots may have been taken over before the stream came this far.
+        // The shard may have held the slots already: after a retry, or because they went away and back unseen.
         boolean isFollowed = slots.stream()
                 .mapToObj(coverage.handoffs()::get)
                 .allMatch(handoff -> handoff != null
@@ -148,6 +158,7 @@ final class SlotTakeover {
             throw new SlotsMovedException("source shard " + coverage.shardName(shardNumber)
                     + " imported slots atomically, and the copy could not follow their former primary up to that move");
         }
+        callbacks.onKeysInherited();
     }
 
     private List<Integer> notYetHeld(BitSet slots) {
@@ -160,15 +171,18 @@ final class SlotTakeover {
     /** The slots as the shard's primary reports them. */
     SlotView readOwnView() throws RetryLaterException, InterruptedException {
         try {
-            SourceNodes.SlotsAtPosition own = coverage.views(shardNumber).read(nodes);
-            ownViewOffset = own.position().offset();
-            return own.slots();
+            latestOwnView = coverage.views(shardNumber).read(nodes);
+            return latestOwnView.slots();
         } catch (SlotsMovedException e) {
             if (coverage.slots(shardNumber).isEmpty()) {
                 throw new RetryLaterException("nothing is left to be copied: " + e.getMessage());
             }
             throw e;
         }
+    }
+
+    private Position ownPosition() {
+        return Objects.requireNonNull(latestOwnView).position();
     }
 
     /**
@@ -229,8 +243,14 @@ final class SlotTakeover {
         }
     }
 
-    /** Assigns the completely migrated slots to the shard. */
-    private void takeOverMigrated(MovedSlotDecision.Views views) throws RetryLaterException, InterruptedException {
+    /**
+     * Assigns the completely migrated slots to the shard.
+     *
+     * @param isReached the slots whose arrival the stream has reached. The others must wait if they may come by an atomic import
+     */
+    private void takeOverMigrated(MovedSlotDecision.Views views, IntPredicate isReached)
+            throws RetryLaterException, InterruptedException {
+        boolean takesAll = !nodes.mayMigrateAtomically();
         BitSet gained = new BitSet();
         BitSet ordered = new BitSet();
         boolean mayHaveGrace = false;
@@ -240,14 +260,15 @@ final class SlotTakeover {
             MovedSlotDecision decision = MovedSlotDecision.of(views, slot);
             if (coverage.holder(slot) == holder && decision != MovedSlotDecision.ORDER_UNKNOWN) {
                 ordered.set(slot);
-                if (decision == MovedSlotDecision.TAKE_OVER) {
+                if (decision == MovedSlotDecision.TAKE_OVER && (takesAll || isReached.test(slot))) {
                     gained.set(slot);
                     SourceNodes.SlotsAtPosition former = views.holderViews().get(holder);
                     coverage.handoffs()
                             .put(
                                     slot,
                                     new SlotCoverage.Handoff(
-                                            former == null ? "" : former.slots().id(), ownViewOffset));
+                                            former == null ? "" : former.slots().id(),
+                                            ownPosition().offset()));
                     mayHaveGrace |= holder != SlotCoverage.NO_HOLDER && coverage.delaysExpiry(holder);
                 }
             }
@@ -269,11 +290,17 @@ final class SlotTakeover {
      *
      * @return whether the stream covers exactly the slots that the shard owns, and none is importing
      */
-    boolean reconcile() throws RetryLaterException, InterruptedException {
+    boolean reconcile(long streamOffset) throws RetryLaterException, InterruptedException {
         MovedSlotDecision.Views views = readViews(Set.of());
         lastReconcileNanos = nanoClock.getAsLong();
+        SourceNodes.SlotsAtPosition latest = Objects.requireNonNull(latestOwnView);
+        SourceNodes.SlotsAtPosition awaited =
+                pendingOwnView == null || latest.position().offset() <= streamOffset ? latest : pendingOwnView;
+        boolean isReached = awaited.position().offset() <= streamOffset;
+        BitSet reached = isReached ? awaited.slots().owned() : new BitSet();
+        pendingOwnView = isReached ? latest : awaited;
         if (coverage.await(views.offsets(), nanoClock, POLL_NANOS)) {
-            takeOverMigrated(views);
+            takeOverMigrated(views, reached::get);
         }
         return views.ownView().importing().isEmpty()
                 && coverage.slots(shardNumber).equals(views.ownView().owned());
@@ -313,14 +340,17 @@ final class SlotTakeover {
 
     /** Whether an atomic import has succeeded between the shard's snapshot and the last {@link #readOwnView}. */
     boolean hasImportedSinceSnapshot() throws RetryLaterException, InterruptedException {
+        if (!nodes.mayMigrateAtomically()) {
+            return false;
+        }
         ImportLog log = coverage.importLog(shardNumber);
-        for (long startNanos = nanoClock.getAsLong(); !log.readAhead(ownViewOffset); Thread.sleep(GOSSIP_MILLIS)) {
+        for (long startNanos = nanoClock.getAsLong(); !log.readAhead(ownPosition()); Thread.sleep(GOSSIP_MILLIS)) {
             callbacks.checkHealth();
             if (nanoClock.getAsLong() - startNanos > RECHECK_NANOS) {
                 throw new RetryLaterException("the stream after the snapshot of a new shard has not arrived yet");
             }
         }
-        return log.hasCompletedImportUpTo(ownViewOffset);
+        return log.hasCompletedImportUpTo(ownPosition().offset());
     }
 
     /**
@@ -345,9 +375,9 @@ final class SlotTakeover {
      * @throws SlotsMovedException if it owns other slots than its stream covers
      */
     void checkSlotsStable() throws RetryLaterException, InterruptedException {
-        reconcile();
+        reconcile(Long.MAX_VALUE);
         SlotView ownView = readOwnView();
-        if (!ownView.isStable() || RunningImports.existAt(nodes, coverage.shardName(shardNumber))) {
+        if (!ownView.isStable() || nodes.isImportingAtomically(coverage.shardName(shardNumber))) {
             throw new RetryLaterException("slots of source shard " + coverage.shardName(shardNumber)
                     + " are moving; a full copy begins when they have stopped");
         }

@@ -19,6 +19,7 @@ import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.NodeLine;
 import dev.lockstep.topology.internal.ServerVersion;
+import dev.lockstep.topology.internal.SlotMigration;
 import java.time.Duration;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -126,6 +127,23 @@ public final class SourceNodes implements AutoCloseable {
                 : null;
     }
 
+    /** Whether a shard is running an atomic slot import; false if its primary refuses to say. */
+    public boolean isImportingAtomically(String shard) throws RetryLaterException, InterruptedException {
+        Node primary = primaryOf(shard);
+        List<String> command =
+                SlotMigration.statusCommand(ServerVersion.parse(primary == null ? null : primary.version()));
+        if (command.isEmpty()) {
+            return false;
+        }
+        List<List<String>> migrations =
+                connectionTo(shard).callOrError(RespCommand.of(command.toArray(String[]::new))).elements().stream()
+                        .map(fields -> fields.elements().stream()
+                                .map(field -> String.valueOf(field.string()))
+                                .toList())
+                        .toList();
+        return SlotMigration.parseRunning(migrations).stream().anyMatch(SlotMigration::isImport);
+    }
+
     /** Whether the primary of a shard of a Redis Cluster has a key. */
     public boolean hasKey(String shard, int database, byte[] key) throws RetryLaterException, InterruptedException {
         ServerConnection node = connectionToClusterShard(shard);
@@ -209,6 +227,10 @@ public final class SourceNodes implements AutoCloseable {
                 .flatMap(Shard::nodes)
                 .map(node -> ServerVersion.parse(node.version()))
                 .anyMatch(condition);
+    }
+
+    public boolean mayMigrateAtomically() {
+        return hasVersion(version -> !SlotMigration.statusCommand(version).isEmpty());
     }
 
     public Deployment deployment() {

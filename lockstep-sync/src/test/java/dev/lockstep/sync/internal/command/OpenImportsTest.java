@@ -48,6 +48,11 @@ class OpenImportsTest {
 
         assertThatThrownBy(() -> imports.checkDatabase(ReplicationUnit.empty(1, 2, 0)))
                 .isInstanceOf(SlotsMovedException.class);
+
+        OpenImports resumed = new OpenImports(List.of(), 2);
+        resumed.checkDatabase(ReplicationUnit.empty(1, 2, 0));
+        assertThatThrownBy(() -> resumed.apply(event("FINISH STATE SUCCESS NAME job")))
+                .isInstanceOf(SlotsMovedException.class);
     }
 
     @Test
