@@ -121,6 +121,7 @@ class StatusIT {
                         "sentinels",
                         "health",
                         "findings",
+                        "notes",
                         "notChecked",
                         "unkeptPromises");
         assertThat(status.get("health").asString()).isEqualTo("ok");
