@@ -29,7 +29,7 @@ def benchmark(process, port, depth, connections=50):
     """Returns the processor time of a call, and the calls per second."""
     before, began, calls = cpu_micros(process), time.monotonic(), 2 * CALLS[depth]
     command = f"redis-benchmark -h {HOST} -p {port} -t set,get -d 100 -r 10000 -c {connections} -P {depth} -n {CALLS[depth]} -q"
-    subprocess.run(command.split(), check=True, stdout=subprocess.DEVNULL)
+    subprocess.run(command.split(), check=True, stdout=subprocess.DEVNULL, timeout=60)
     return (cpu_micros(process) - before) / calls, calls / (time.monotonic() - began)
 
 
@@ -42,8 +42,9 @@ def memory(process, port):
         assert connection.recv(7) == b"+PONG\r\n"
     figures.append(resident(process))
     client(port).set("large", "x" * 1_000_000)
-    for megabytes in 100, 400:
+    for megabytes in 50, 200:
         connections[0].sendall(b"GET large\r\n" * megabytes)
+        client(port).ping()
         time.sleep(2)
         figures.append(resident(process))
     for connection in connections:
@@ -53,9 +54,9 @@ def memory(process, port):
 
 def main(rounds):
     with Testbed() as bed:
-        bed.sentinel_group()
+        bed.sentinel_group(down_after_millis=60_000)
         bed.await_sentinels()
-        ports = [bed.lockstep(bed.uri), bed.haproxy(f"server primary {HOST}:{bed.primary()}")]
+        ports = [bed.lockstep(bed.uri), bed.haproxy(f"timeout connect 5s\nserver primary {HOST}:{bed.primary()}")]
         proxies = [(bed.processes[port], port) for port in ports]
         results = {depth: [] for depth in CALLS}
         for _ in range(WARM_UP_ROUNDS):
@@ -71,7 +72,7 @@ def main(rounds):
                 ratios = [ours[index] / theirs[index] for ours, theirs in turns]
                 rows.append([figure, str(depth), *medians, f"**{median(ratios):.2f}** ({min(ratios):.2f}–{max(ratios):.2f})"])
         table(["", "Pipeline", "Lockstep", "HAProxy", "Ratio"], rows)
-        states = ["After these rounds", "With 1,000 connections, after load on as many", "One of them leaves 100 MB unread", "And 500 MB"]
+        states = ["After these rounds", "With 1,000 connections, after load on as many", "One of them leaves 50 MB unread", "And 250 MB"]
         table(["Resident memory, MB", "Lockstep", "HAProxy"], zip(states, *(memory(*proxy) for proxy in proxies)))
         haproxy = subprocess.check_output(["haproxy", "-v"], text=True).split()[2]
         server = client(bed.primary()).info()["redis_version"]

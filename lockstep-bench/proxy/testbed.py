@@ -97,7 +97,7 @@ class Testbed:
         until(client(port).ping)
         return port
 
-    def sentinel_group(self):
+    def sentinel_group(self, down_after_millis=3000):
         primary = self.server(free_port())
         self.nodes = [primary] + [self.server(free_port(), f"replicaof {HOST} {primary}") for _ in range(2)]
         until(lambda: client(primary).pipeline(False).set("up", 1).wait(2, 100).execute()[1] == 2)
@@ -106,7 +106,7 @@ class Testbed:
             text = f"""port {port}
                 bind {HOST}
                 sentinel monitor mymaster {HOST} {primary} 2
-                sentinel down-after-milliseconds mymaster 3000
+                sentinel down-after-milliseconds mymaster {down_after_millis}
                 sentinel failover-timeout mymaster 5000
                 """
             self.start(port, "redis-server", self.config(port, text), "--sentinel")

@@ -85,7 +85,7 @@ launch() {
     'drill '*) ;;
     'watch '*) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC "${small[@]}") ;;
     'proxy '*) options+=("${for_data[@]}" "${small[@]}" -Dio.netty.leakDetection.level=disabled -Dio.netty.allocator.numDirectArenas=1
-      -Dio.netty.allocator.numHeapArenas=0) ;;
+      -Dio.netty.allocator.numHeapArenas=0 -XX:CICompilerCount=2) ;;
     *) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC) ;;
   esac
 

@@ -6,6 +6,7 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.EventLoop;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.ChannelOutputShutdownEvent;
 import io.netty.channel.socket.SocketChannel;
@@ -132,6 +133,10 @@ final class Peer extends ChannelInboundHandlerAdapter {
         } else {
             channel.writeAndFlush(bytes, channel.voidPromise());
         }
+    }
+
+    EventLoop eventLoop() {
+        return channel.eventLoop();
     }
 
     boolean isCongested() {

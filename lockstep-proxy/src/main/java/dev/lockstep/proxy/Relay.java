@@ -17,6 +17,7 @@ import org.slf4j.LoggerFactory;
 final class Relay implements Peer.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(Relay.class);
     private static final int READ_AHEAD_BYTES = 16 << 10;
+    private static final int MAX_BURST_MILLIS = 1000;
     private static final long REDIAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long DRAIN_IDLE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
@@ -52,6 +53,8 @@ final class Relay implements Peer.Listener {
     private boolean requestsEnded;
     private boolean repliesEnded;
     private boolean awaitsReply;
+    private boolean inFirstBurst;
+    private int quietMillis;
     private boolean active = true;
     private long activeAtNanos;
 
@@ -118,11 +121,28 @@ final class Relay implements Peer.Listener {
             return;
         }
         state = State.RELAYING;
+        if (heldRequests.readableBytes() >= READ_AHEAD_BYTES) {
+            awaitEndOfBurst(MAX_BURST_MILLIS);
+        }
         peer.write(takeHeldRequests());
         if (requestsEnded) {
             peer.endOutput();
         }
         updateReading();
+    }
+
+    /**
+     * Defers the replies while the requests arrive that have backed up during the connect. If the client has closed meanwhile, the first
+     * reply makes its kernel discard those that it has not sent yet.
+     */
+    private void awaitEndOfBurst(int millisLeft) {
+        quietMillis = server != null && server.isCongested() ? 0 : quietMillis + 1;
+        inFirstBurst = state == State.RELAYING && !requestsEnded && quietMillis <= 2 && millisLeft > 0;
+        if (inFirstBurst) {
+            client.eventLoop().schedule(() -> awaitEndOfBurst(millisLeft - 1), 1, TimeUnit.MILLISECONDS);
+        } else {
+            updateReading();
+        }
     }
 
     private void awaitPrimary() {
@@ -153,6 +173,7 @@ final class Relay implements Peer.Listener {
             bytes.release();
         } else {
             awaitsReply = true;
+            quietMillis = 0;
             if (state == State.RELAYING && server != null) {
                 server.write(bytes);
             } else {
@@ -254,7 +275,7 @@ final class Relay implements Peer.Listener {
         Peer primary = server;
         if (state == State.RELAYING && primary != null) {
             client.setReading(!primary.isCongested() && !route.isPaused());
-            primary.setReading(!client.isCongested() && heldReplies == null);
+            primary.setReading(!client.isCongested() && heldReplies == null && !inFirstBurst);
         } else {
             // A waiting connection is always read, or the client's departure would go unnoticed.
             client.setReading(waiting || heldRequests.readableBytes() < READ_AHEAD_BYTES);

@@ -43,6 +43,14 @@ class RelayIT {
                 }
             }
             until(() -> "20000".equals(redis.primary().command("GET", "a")));
+            // More than the proxy's socket takes, and closed before the server can reply.
+            LocalServer server = redis.primary();
+            server.pause();
+            try (Wire wire = new Wire(proxy)) {
+                wire.send("INCR a\n".repeat(40_000));
+            }
+            server.resume();
+            until(() -> "60000".equals(server.command("GET", "a")));
             try (Wire wire = new Wire(proxy)) {
                 wire.send("INCR b\n".repeat(10_000));
                 wire.socket.shutdownOutput();
