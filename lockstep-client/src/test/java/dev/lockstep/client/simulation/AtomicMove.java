@@ -40,6 +40,9 @@ final class AtomicMove {
         if (!Stream.of(from, to).allMatch(server -> server.runs() && server.side == 0 && !server.writesPaused)) {
             return true;
         }
+        // Real servers refuse a migration until both have seen the end of the slot's last move.
+        servers.gossip(from);
+        servers.gossip(to);
         boolean due = world.nowNanos() >= endsAt;
         if (!terms().equals(initialTerms) || (due && world.oneIn(3, "cancelled"))) {
             world.say(() -> "the move of slot " + slot + " is cancelled");
