@@ -195,10 +195,14 @@ class AtomicMigrationCopyIT {
             String renewed = key(25, "renewed");
             source.from.command("HSET", renewed, "old", "1");
             LocalServer added = source.redis.addShard();
-            added.command("CONFIG", "SET", "repl-diskless-sync-delay", "3");
+            added.command("CONFIG", "SET", "repl-diskless-sync-delay", "3", "rdbcompression", "no");
             source.from.command("EXPIRE", renewed, "16"); // shorter than the throttled snapshot
             source.between(source.from, added, 0, 19).start().complete();
-            added.command("EVAL", "for i = 1, 5000 do redis.call('SET', KEYS[1] .. i, 1) end", "1", key(0, "slow"));
+            added.command(
+                    "EVAL",
+                    "for i = 1, 5000 do redis.call('SET', KEYS[1] .. i, string.rep('x', 2000)) end",
+                    "1",
+                    key(0, "slow"));
             Awaitility.await().atMost(BOUND).until(() -> Copies.count(target, key(0, "slow")) > 0);
 
             source.between(source.from, added, 20, 39).start().complete();
