@@ -90,7 +90,8 @@ class AtomicMigrationCopyIT {
                         MANY_KEYS);
                 LocalDeployment target = LocalRedis.standalone().start();
                 SlotWriter load = new SlotWriter(source.redis);
-                Sync sync = start(source, target);
+                Sync sync =
+                        Copies.inStep(Copies.slow(source.redis, target, spool).copyName("shop"), BOUND);
                 Untouched untouched = new Untouched(target, source.restingKeys)) {
             source.forth().startHeld().cancel();
             AtomicMigration migration = source.forth().startHeld();

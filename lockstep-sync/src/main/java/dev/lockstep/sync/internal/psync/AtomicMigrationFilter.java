@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.OpenImports;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.command.SlotMigrationEvent;
@@ -35,6 +36,7 @@ final class AtomicMigrationFilter {
     private String importReplicationId;
 
     private boolean hasUnmarkedCleanups;
+    private boolean expectsLibraries;
     private boolean positionDue;
     private int successMarkerBytes;
 
@@ -94,7 +96,7 @@ final class AtomicMigrationFilter {
             if (event != null) {
                 onEvent(event, unit, unit.command(i));
             }
-            if (event != null || imports.contains(unit.command(i))) {
+            if (event != null || imports.contains(unit.command(i)) || takeLibraries(unit.command(i))) {
                 filtered = filtered.withCommand(i, NO_OP);
             }
         }
@@ -105,10 +107,18 @@ final class AtomicMigrationFilter {
         return filtered;
     }
 
+    /** Redis begins each import with the exporter's function libraries, which the target has from that shard. */
+    private boolean takeLibraries(RespCommand args) {
+        boolean isLibraries = expectsLibraries && ReplicatedCommand.of(args) == ReplicatedCommand.FUNCTION_RESTORE;
+        expectsLibraries &= !isLibraries;
+        return isLibraries;
+    }
+
     private void onEvent(SlotMigrationEvent event, ReplicationUnit unit, RespCommand args)
             throws RetryLaterException, InterruptedException {
         SlotImport ended = imports.apply(event);
         positionDue |= event.startsOrEndsImport();
+        expectsLibraries = event.kind() == SlotMigrationEvent.Kind.IMPORT_STARTED;
         switch (event.kind()) {
             case IMPORT_STARTED -> importReplicationId = generation.replicationIdAt(unit.endOffset());
             case IMPORT_SUCCEEDED -> {
