@@ -2,6 +2,7 @@ package dev.lockstep.proxy;
 
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.Causes;
 import java.util.concurrent.CompletableFuture;
@@ -25,6 +26,7 @@ final class PrimaryRoute {
 
     private FailoverPause failoverPause = new FailoverPause();
     private @Nullable String runId;
+    private @Nullable String replicationId;
     private @Nullable PrimaryVerifier verifier;
     private long verifierStartedAtNanos;
     private @Nullable Throwable verifierFailure;
@@ -52,10 +54,13 @@ final class PrimaryRoute {
         boolean replaced = primary.runId() != null && !primary.runId().equals(runId);
         if (replaced) {
             close();
+            warnIfUnrelated(primary);
             primaryChanges += runId == null ? 0 : 1;
             runId = primary.runId();
             failoverPause = new FailoverPause();
         }
+        ReplicationInfo info = primary.info();
+        replicationId = info == null ? replicationId : info.position().history();
         boolean unfit = verifier != null && verifier.isUnfit();
         renewVerifier(primary, nowNanos);
         boolean isolated = watcher.deployment().holdWhenIsolated() && address.equals(watcher.isolatedPrimary());
@@ -66,7 +71,7 @@ final class PrimaryRoute {
             setUnavailable(
                     isolated ? "The primary " + address + " is isolated" : "The sentinels are replacing " + address);
         } else if (!primary.reachable() && (verifier == null || !verifier.isBusy())) {
-            setUnavailable("The primary " + address + " does not answer");
+            setUnavailable("The primary " + address + " cannot be probed: " + primary.problem());
         } else if (verifier != null && verifier.isVerified()) {
             setAvailable(address);
         } else if (verifierFailure == null) {
@@ -78,6 +83,15 @@ final class PrimaryRoute {
             }
         }
         return replaced || unfit;
+    }
+
+    private void warnIfUnrelated(Node primary) {
+        ReplicationInfo info = primary.info();
+        if (replicationId != null && info != null && !replicationId.equals(info.parentHistory())) {
+            LOG.warn(
+                    "The new primary {} does not continue the previous one's replication stream, so it may have older data",
+                    primary.address());
+        }
     }
 
     private void renewVerifier(Node primary, long nowNanos) {

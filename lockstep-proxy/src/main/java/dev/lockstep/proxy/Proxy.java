@@ -93,7 +93,8 @@ public final class Proxy implements AutoCloseable {
                         new ServerDialer(deployment, settings.lendCertificate, loop, resolver),
                         settings.needsPassword(),
                         tls != null && tls.keyFile() != null && !settings.lendCertificate),
-                new WaitLimits(settings));
+                new WaitLimits(settings),
+                settings.maxConnections);
         closers.push(() -> loop.submit(relays::close).awaitUninterruptibly(5, TimeUnit.SECONDS));
         watcher.addListener((before, after) -> loop.execute(this::update));
         loop.scheduleWithFixedDelay(this::update, 0, UPDATE_MILLIS, TimeUnit.MILLISECONDS);

@@ -1,8 +1,10 @@
 package dev.lockstep.proxy;
 
+import com.sun.management.UnixOperatingSystemMXBean;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Tls;
 import io.lettuce.core.SslVerifyMode;
+import java.lang.management.ManagementFactory;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -11,10 +13,13 @@ import org.jspecify.annotations.Nullable;
 
 /** The settings of a {@link Proxy}, which copies them when it starts. Setters throw {@link IllegalArgumentException} for invalid values. */
 public final class ProxySettings {
+    private static final int RESERVED_DESCRIPTORS = 100;
+
     final Deployment deployment;
     InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), 6379);
     Duration maxWait = Duration.ofMinutes(1);
     int maxWaiting = 10_000;
+    long maxConnections = connectionLimit();
     boolean allowNoPassword;
     boolean lendCertificate;
 
@@ -31,6 +36,14 @@ public final class ProxySettings {
                     + ", but each client selects its own. Move the number to the clients' settings");
         }
         this.deployment = deployment;
+    }
+
+    /** A connection takes two file descriptors, and the proxy needs some for its probes and metrics. */
+    private static long connectionLimit() {
+        return ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean system
+                        && system.getMaxFileDescriptorCount() > 0
+                ? Math.max(1, (system.getMaxFileDescriptorCount() - RESERVED_DESCRIPTORS) / 2)
+                : Long.MAX_VALUE;
     }
 
     static String clusterRefusal(Deployment deployment) {

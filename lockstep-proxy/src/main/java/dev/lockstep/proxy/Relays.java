@@ -1,7 +1,12 @@
 package dev.lockstep.proxy;
 
 import dev.lockstep.topology.NodeAddress;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandler;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -9,10 +14,15 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** All client connections of a proxy. It applies each change of the route to them. */
 final class Relays {
+    private static final Logger LOG = LoggerFactory.getLogger(Relays.class);
+
     final PrimaryRoute route;
+    private final long maxConnections;
 
     private final WaitLimits limits;
     private final Set<Relay> all = new HashSet<>();
@@ -21,19 +31,46 @@ final class Relays {
     private boolean draining;
     private boolean closed;
     private long accepted;
+    private long nextLimitWarningNanos = System.nanoTime();
     private long availableAtNanos = System.nanoTime();
 
-    Relays(PrimaryVerifier.Context context, WaitLimits limits) {
+    Relays(PrimaryVerifier.Context context, WaitLimits limits, long maxConnections) {
+        this.maxConnections = maxConnections;
         this.limits = limits;
         this.route = new PrimaryRoute(context, this::update);
     }
 
     /** Returns the handler for a new client's channel. */
     ChannelHandler accept() {
+        if (all.size() >= maxConnections) {
+            return reject();
+        }
         Relay relay = new Relay(route, limits, pending, all::remove);
         all.add(relay);
         accepted++;
         return relay.client;
+    }
+
+    private ChannelHandler reject() {
+        if (System.nanoTime() - nextLimitWarningNanos >= 0) {
+            nextLimitWarningNanos = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
+            LOG.warn(
+                    "New clients are rejected, since the file descriptors suffice for {} connections. Raise ulimit -n",
+                    maxConnections);
+        }
+        return new ChannelInboundHandlerAdapter() {
+            @Override
+            public void channelActive(ChannelHandlerContext context) {
+                context.writeAndFlush(Unpooled.copiedBuffer(
+                                "-ERR max number of clients reached\r\n", StandardCharsets.US_ASCII))
+                        .addListener(ChannelFutureListener.CLOSE);
+            }
+
+            @Override
+            public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+                context.close();
+            }
+        };
     }
 
     void update() {

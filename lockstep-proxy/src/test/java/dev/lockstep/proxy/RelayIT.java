@@ -34,6 +34,20 @@ class RelayIT {
     }
 
     @Test
+    void clientsBeyondTheFileDescriptorsGetAnError() throws Exception {
+        try (LocalDeployment redis = LocalRedis.standalone().start()) {
+            ProxySettings settings = settings(redis);
+            settings.maxConnections = 1;
+            try (Proxy proxy = Proxy.start(settings);
+                    Wire first = new Wire(proxy);
+                    Wire second = new Wire(proxy)) {
+                assertThat(second.rest()).containsExactly("-ERR max number of clients reached");
+                assertThat(first.call("PING")).isEqualTo("+PONG");
+            }
+        }
+    }
+
+    @Test
     void aClientThatWritesAndClosesLosesNothing() throws Exception {
         try (LocalDeployment redis = LocalRedis.standalone().start();
                 Proxy proxy = Proxy.start(settings(redis))) {
