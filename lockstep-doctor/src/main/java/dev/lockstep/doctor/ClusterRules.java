@@ -42,7 +42,9 @@ final class ClusterRules {
 
     /** Whether the deployment is a cluster whose shards are known. */
     private static boolean hasKnownShards(ObservedFacts facts) {
-        return facts.isCluster() && facts.discoveryError().isEmpty();
+        return facts.isCluster()
+                && facts.discoveryError().isEmpty()
+                && !facts.topology().shards().isEmpty();
     }
 
     /**

@@ -3,6 +3,7 @@ package dev.lockstep.sync;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import dev.lockstep.local.AtomicMigration;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.sync.internal.key.MetadataKeys;
@@ -112,15 +113,35 @@ class ClusterDatabasesIT {
 
     @Test
     void anAtomicMoveOfSeveralDatabasesEndsEqual() throws Exception {
-        try (MigratingCluster source = new MigratingCluster(cluster(3), 40);
+        try (MigratingCluster source = new MigratingCluster(cluster(3).replicas(1), 40);
                 LocalDeployment target = cluster(2).start()) {
             write(source.redis, 2, "SET " + MigratingCluster.key(39, "#") + " two");
             try (Sync sync = Copies.inStep(Copies.slow(source.redis, target, temp), BOUND)) {
+                write(source.redis, 2, "INCR " + MigratingCluster.STAYING_KEY); // so that the key counts stay equal
                 source.to.command("INCR", MigratingCluster.STAYING_KEY);
                 source.forth().start().complete();
                 source.to.command("INCR", MigratingCluster.STAYING_KEY); // replicated without a SELECT
 
                 assertEndsEqual(sync, source.redis, target);
+            }
+        }
+    }
+
+    @Test
+    void anAtomicMoveOfSeveralDatabasesInTheTargetEndsEqual() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                MigratingCluster target = new MigratingCluster(cluster(2), 0)) {
+            write(source, 2, "SET " + MigratingCluster.key(39, "#") + " two");
+            try (Sync sync = Copies.inStep(Copies.slow(source, target.redis, temp), BOUND)) {
+                AtomicMigration migration = target.forth().startHeld();
+                write(source, 0, "INCR " + MigratingCluster.key(5, "#"));
+                Awaitility.await()
+                        .atMost(BOUND)
+                        .until(() -> "1".equals(target.from.command("GET", MigratingCluster.key(5, "29"))));
+                migration.complete();
+                write(source, 0, "INCR " + MigratingCluster.key(5, "#"));
+
+                assertEndsEqual(sync, source, target.redis);
             }
         }
     }

@@ -136,7 +136,11 @@ final class RecorderGroup {
     /** Starts a recorder that resumes {@code run}, or begins with a snapshot if that is null. */
     private ShardRecorder start(Shard shard, int shardNumber, @Nullable Path run) {
         return new ShardRecorder(
-                        context, shardNumber, run, (spool, listener) -> sources.create(shard.name(), spool, listener))
+                        context,
+                        shardNumber,
+                        run,
+                        (spool, listener) -> sources.create(shard.name(), spool, listener),
+                        () -> sources.hasSlots(shard.name()))
                 .start();
     }
 

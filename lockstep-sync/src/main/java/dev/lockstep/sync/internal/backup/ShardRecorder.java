@@ -34,6 +34,7 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiFunction;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -74,6 +75,7 @@ final class ShardRecorder {
     private final Context context;
     private final int shard;
     private final BiFunction<Spool, SourceListener, PsyncSource> sourceFactory;
+    private final BooleanSupplier hasSlots;
     private final Thread thread = new Thread(this::runLoop, "lockstep-recorder");
     private volatile @Nullable Path runFolder;
     private volatile boolean resuming;
@@ -97,12 +99,14 @@ final class ShardRecorder {
             Context context,
             int shard,
             @Nullable Path runFolder,
-            BiFunction<Spool, SourceListener, PsyncSource> sourceFactory) {
+            BiFunction<Spool, SourceListener, PsyncSource> sourceFactory,
+            BooleanSupplier hasSlots) {
         this.context = context;
         this.shard = shard;
         this.runFolder = runFolder;
         this.resuming = runFolder != null;
         this.sourceFactory = sourceFactory;
+        this.hasSlots = hasSlots;
         thread.setDaemon(true);
     }
 
@@ -198,7 +202,9 @@ final class ShardRecorder {
         SourceListener listener = new SourceListener() {
             @Override
             public void onRefused(String reason) {
-                warn("receives nothing: " + reason);
+                if (hasSlots.getAsBoolean()) { // otherwise its node may just have joined another shard
+                    warn("receives nothing: " + reason);
+                }
             }
 
             @Override

@@ -180,7 +180,10 @@ public final class VerifiedServerData implements AutoCloseable {
             } catch (OperatorNeededException e) {
                 recordDamage(part, intactEnd, e.reason());
             }
-            if (server.slots() == null && !splitter.facts().slotImports().isEmpty()) {
+            // A backup's files have checksums, and its moments leave such slots out.
+            if (server.slots() == null
+                    && part.sha256() == null
+                    && !splitter.facts().slotImports().isEmpty()) {
                 warnings.add(
                         part.path()
                                 + " was saved while its server imported slots, and has only a part of their data. Save it again when the move has ended");

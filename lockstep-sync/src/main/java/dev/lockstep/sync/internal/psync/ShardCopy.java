@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.server.DatabaseMixing;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.server.SlotView;
@@ -75,6 +76,7 @@ final class ShardCopy extends CopyThread {
     /** What the full copy waits for at the barrier; empty if it does not wait. */
     private volatile String barrierWaitReason = "";
 
+    private final DatabaseMixing targetMixing = new DatabaseMixing();
     private int consecutiveDivergences;
     private volatile String stallReason = "";
 
@@ -223,6 +225,15 @@ final class ShardCopy extends CopyThread {
                     CopySession.open(shardNumber, receiver, reader, context, primaries, this::ownedSlots, progress);
             TargetStore store = session.store();
             ShardRecord record = store.readShardRecord(shardNumber);
+            // A slot that moves in the target ends the session, so this sees each move that had writes.
+            if (primaries.isSharded()
+                    && context.databaseCount() > 1
+                    && targetMixing.update(primaries.readFacts())
+                    && record != null) {
+                divergenceReason.compareAndSet(
+                        null,
+                        "the target moved slots of several databases atomically, and Valkey may then apply writes to the wrong database");
+            }
             if (record != null && divergenceReason.get() != null) {
                 markDiverged(store, record);
                 record = store.readShardRecord(shardNumber);

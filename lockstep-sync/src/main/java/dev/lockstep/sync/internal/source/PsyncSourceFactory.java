@@ -38,6 +38,12 @@ public final class PsyncSourceFactory {
         return new PsyncSource(opener, source.nextLoop(), nodesOf(shard), spool, settings, listener);
     }
 
+    /** False also for a shard that has left, or whose only node has become a replica. */
+    public boolean hasSlots(String name) {
+        Shard shard = source.shard(name);
+        return shard != null && !shard.slots().isEmpty();
+    }
+
     private PsyncSource.NodeSelector nodesOf(String name) {
         return new PsyncSource.NodeSelector() {
             private final Set<NodeAddress> avoided = new HashSet<>();

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.source;
 
+import dev.lockstep.sync.internal.server.DatabaseMixing;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
@@ -51,6 +52,9 @@ enum ReplicaFitness {
             if (Math.abs(expected - keys) > Keyspace.maxKeysChangedBy(offsetGapBytes)) {
                 return "it has " + keys + " keys, and its primary has " + expected;
             }
+        }
+        if (DatabaseMixing.isPossible(primary)) {
+            return "its primary has imported slots of several databases, whose writes Valkey may replicate to the wrong one";
         }
         if (info.number("evicted_keys", 0) > 0) {
             return "it has evicted keys (if only as a primary, run CONFIG RESETSTAT on it)";

@@ -21,9 +21,14 @@ class ShardRecorderTest {
             Path run = made.shard(0).snapshot("a").run;
             ShardRecorder.Context context = new ShardRecorder.Context(
                     made.archive, Duration.ofDays(1), Clock.systemUTC(), null, null, event -> {}, warning::complete);
-            ShardRecorder recorder = new ShardRecorder(context, 0, run, (spool, listener) -> {
-                        throw new IllegalStateException(failure.join());
-                    })
+            ShardRecorder recorder = new ShardRecorder(
+                            context,
+                            0,
+                            run,
+                            (spool, listener) -> {
+                                throw new IllegalStateException(failure.join());
+                            },
+                            () -> true)
                     .start();
             try {
                 assertThat(recorder.isResuming()).isTrue();
