@@ -71,6 +71,8 @@ final class PrimaryVerifier {
                 .thenAccept(reply -> checkRunId(reply, runId))
                 .thenCompose(done -> control.send("INFO", "replication"))
                 .thenAccept(this::checkRole)
+                .thenCompose(done -> control.send("INFO", "persistence"))
+                .thenAccept(PrimaryVerifier::checkLoaded)
                 .thenCompose(done -> checkAccess())
                 .whenCompleteAsync((done, cause) -> onVerified(cause), context.loop());
     }
@@ -101,6 +103,12 @@ final class PrimaryVerifier {
         if (!busy && Standing.of(requireSuccess(reply)).role() != Role.PRIMARY) {
             unfit = true;
             throw new IllegalStateException("it is a replica now");
+        }
+    }
+
+    private static void checkLoaded(String reply) {
+        if (new InfoText(requireSuccess(reply)).number("loading", 0) == 1) {
+            throw new IllegalStateException("it is loading its data");
         }
     }
 

@@ -3,10 +3,14 @@ package dev.lockstep.proxy;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Tls;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.Causes;
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisException;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
@@ -22,6 +26,7 @@ import io.netty.util.concurrent.DefaultThreadFactory;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -78,8 +83,8 @@ public final class Proxy implements AutoCloseable {
         closers.push(() -> group.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly(5, TimeUnit.SECONDS));
         loop = group.next();
         // A client's schedule, since there may be a proxy beside each of hundreds of applications.
-        TopologyWatcher watcher =
-                TopologyWatcher.openForClient(deployment, threads.resources(), () -> hasClients, () -> true);
+        TopologyWatcher watcher = TopologyWatcher.openForClient(
+                withPrimaryAsSeed(deployment, threads), threads.resources(), () -> hasClients, () -> true);
         closers.push(watcher::close);
         requireSinglePrimary(watcher);
 
@@ -102,6 +107,26 @@ public final class Proxy implements AutoCloseable {
         listener = listen(settings.address, clientTls);
         address = new InetSocketAddress(
                 settings.address.getAddress(), ((InetSocketAddress) listener.localAddress()).getPort());
+    }
+
+    /** After a failover without sentinels, the URI names a replica, and the proxy must still be able to restart. */
+    private static Deployment withPrimaryAsSeed(Deployment deployment, NetworkThreads threads) {
+        if (deployment.mode() != Deployment.Mode.STANDALONE) {
+            return deployment;
+        }
+        try (RedisClient client = RedisClient.create(
+                threads.resources(), deployment.dataNode(deployment.seeds().get(0)))) {
+            client.setOptions(deployment.clientOptions());
+            ReplicationInfo info = ReplicationInfo.parse(client.connect().sync().info("replication"));
+            NodeAddress primary = info.linkUp() ? info.primary() : null;
+            return primary == null
+                    ? deployment
+                    : deployment.toBuilder()
+                            .seeds(List.of(deployment.addressTranslation().apply(primary)))
+                            .build();
+        } catch (RedisException | IllegalArgumentException e) {
+            return deployment; // the discovery retries, and explains the failure
+        }
     }
 
     private static void requireSinglePrimary(TopologyWatcher watcher) {

@@ -9,6 +9,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Switchover;
 import dev.lockstep.topology.TopologyWatcher;
 import java.io.IOException;
@@ -134,6 +135,40 @@ class FailoverIT {
             old.command("REPLICAOF", replica.host(), Integer.toString(replica.port()));
 
             writer.finish(redis);
+        }
+    }
+
+    @Test
+    void aUriThatNamesAReplicaLeadsToItsPrimary() throws Exception {
+        try (LocalDeployment redis = LocalRedis.standalone().replicas(1).start();
+                Proxy proxy = Proxy.start(settings(Proxies.deployment(redis).toBuilder()
+                        .seeds(List.of(new NodeAddress(
+                                "127.0.0.1", redis.replicas().get(0).port())))
+                        .build()));
+                Wire wire = new Wire(proxy)) {
+            assertThat(wire.call("INCR a")).isEqualTo(":1");
+        }
+    }
+
+    @Test
+    @Tag("long")
+    void newConnectionsWaitUntilThePrimaryHasLoadedItsData() throws Exception {
+        try (LocalDeployment redis = LocalRedis.standalone()
+                        .config("key-load-delay", "20000")
+                        .config("loading-process-events-interval-bytes", "1024")
+                        .config("rdbcompression", "no")
+                        .start();
+                Proxy proxy = Proxy.start(settings(redis))) {
+            LocalServer server = redis.primary();
+            server.command("EVAL", "for i = 1, 200 do redis.call('SET', i, string.rep('x', 1024)) end", "0");
+            server.command("SAVE");
+            server.kill();
+            try (Wire wire = new Wire(proxy)) {
+                wire.send("DBSIZE");
+                server.restart();
+
+                assertThat(wire.line()).isEqualTo(":200");
+            }
         }
     }
 }

@@ -144,7 +144,7 @@ public final class ProxyCommand implements Callable<Integer> {
                                     () -> proxy.status().ready(),
                                     registry -> bindMeters(proxy.status(), registry))) {
                 if (http != null) {
-                    output.line("Metrics and probes are at " + http.uri());
+                    output.line("Metrics are at " + http.uri().resolve("/metrics"));
                 }
                 output.line("The proxy listens on "
                         + new NodeAddress(

@@ -26,7 +26,7 @@ class ProxyCommandIT {
             Path config = Files.writeString(
                     folder.resolve("proxy.yaml"), "deployment: '" + redis.uri() + "'\nport: 0\nlisten: 0\ndrain: 5m");
             try (Child proxy = Child.start(folder, Map.of(), "proxy", "--config", config.toString())) {
-                URI http = URI.create(printed(proxy, "probes are at "));
+                URI http = URI.create(printed(proxy, "Metrics are at "));
                 try (Socket client =
                         new Socket("127.0.0.1", Integer.parseInt(printed(proxy, "listens on 127.0.0.1:")))) {
                     client.setSoTimeout(60_000);
