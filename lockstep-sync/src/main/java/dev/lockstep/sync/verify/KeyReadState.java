@@ -125,6 +125,11 @@ final class KeyReadState<E extends ElementSink> {
         if (!commands.isEmpty()) {
             return commands;
         }
+        // A hash whose fields have all expired exists until the server deletes it, which a paused server cannot.
+        if (type.equals("hash") && content.elementsRead == 0) {
+            type = KeyState.NONE;
+            return List.of();
+        }
         // Step 4, if needed: the deduplicating scans.
         if (partitionCount == 0 && content.mayHaveDuplicates()) {
             partitionCount = (int) Math.min(Integer.MAX_VALUE, 1 + length / ELEMENTS_PER_PARTITION);

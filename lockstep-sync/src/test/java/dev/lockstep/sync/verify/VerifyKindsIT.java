@@ -2,6 +2,7 @@ package dev.lockstep.sync.verify;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assumptions.assumeThat;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -366,6 +367,22 @@ class VerifyKindsIT {
         assertThatThrownBy(verify::run)
                 .isInstanceOf(SyncException.class)
                 .hasMessageContainingAll("The target redis-cluster://reader:***@", "hscan", "grant the user +hscan");
+    }
+
+    @Test
+    void aHashWithOnlyExpiredFieldsCountsAsAbsent() throws InterruptedException {
+        assumeThat(fieldsExpire()).isTrue();
+        try (LocalDeployment source = LocalRedis.standalone()
+                        .config("enable-debug-command", "local")
+                        .start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            source.primary().command("DEBUG", "SET-ACTIVE-EXPIRE", "0");
+            source.primary().command("HSET", "hash", "field", "1");
+            source.primary().command("HPEXPIRE", "hash", "1", "FIELDS", "1", "field");
+
+            assertEqual(between(source, target).run());
+            assertThat(source.primary().command("DBSIZE")).isEqualTo(1L);
+        }
     }
 
     private boolean fieldsExpire() {
