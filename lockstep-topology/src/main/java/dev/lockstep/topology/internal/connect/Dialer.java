@@ -5,6 +5,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.StallAwareTimeout;
+import io.lettuce.core.RedisURI;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.NestedMultiOutput;
@@ -144,6 +145,10 @@ public final class Dialer {
         if (settings.isGreeted() != (client.getOptions().getConfiguredProtocolVersion() == null)) {
             client.setOptions(settings.clientOptions());
         }
-        return client.connectAsync(StringCodec.UTF8, settings.dataNode(address)).toCompletableFuture();
+        // No CLIENT SETINFO, which a minimal user would have in its ACL LOG.
+        RedisURI uri = settings.dataNode(address);
+        uri.setLibraryName("");
+        uri.setLibraryVersion("");
+        return client.connectAsync(StringCodec.UTF8, uri).toCompletableFuture();
     }
 }
