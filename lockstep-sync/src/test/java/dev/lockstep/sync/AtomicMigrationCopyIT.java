@@ -3,6 +3,7 @@ package dev.lockstep.sync;
 import static dev.lockstep.sync.MigratingCluster.STAYING_KEY;
 import static dev.lockstep.sync.MigratingCluster.key;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.local.AtomicMigration;
 import dev.lockstep.local.LocalDeployment;
@@ -266,6 +267,21 @@ class AtomicMigrationCopyIT {
 
             try (Sync sync = start(source, target)) {
                 assertEndsEqual(sync, source, target);
+            }
+        }
+    }
+
+    @Test
+    void aCutOverIsRefusedWhileANewShardImports() throws Exception {
+        try (MigratingCluster source = new MigratingCluster(0, 40);
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            LocalServer added = source.redis.addShard();
+            try (Sync sync = start(source, target)) {
+                source.between(source.from, added, 0, 39).startHeld();
+
+                assertThatThrownBy(() -> sync.cutOver(Duration.ofSeconds(10), () -> true, step -> {}))
+                        .hasMessageContaining("is importing its first slots");
+                assertCopies(source.from, key(5, "after"), target);
             }
         }
     }

@@ -56,7 +56,7 @@ class PreflightIT {
             assertThat(texts(preflight, Preflight.Weight.FAILS))
                     .containsExactly(
                             "The source has keys in database 1, and the target cluster has database 0 only. Choose"
-                                    + " database 0 (--databases 0), map the others to it (--map-database), or copy to a"
+                                    + " database 0 (--databases 0), map the others to it (--map-database), set cluster-databases there (Valkey 9), or copy to a"
                                     + " target that is no cluster");
             assertThat(preflight.isClear()).isFalse();
             assertThat(texts(preflight, Preflight.Weight.WARNING))

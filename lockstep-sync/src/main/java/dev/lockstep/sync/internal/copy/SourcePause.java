@@ -7,6 +7,8 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ShardNodes;
+import dev.lockstep.sync.internal.source.SourceNodes;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
@@ -178,8 +180,11 @@ final class SourcePause implements AutoCloseable {
      * @throws OperatorNeededException if one of them still accepts writes; {@link #close} unpauses the others
      */
     List<PrimaryPosition> begin() throws InterruptedException {
-        pauseSent = usesClientPause;
         try {
+            if (usesClientPause) {
+                requireNoImportByNewShard();
+            }
+            pauseSent = usesClientPause;
             synchronized (this) {
                 startNanos = nanoClock.getAsLong();
                 pauseAll(PAUSE_MILLIS);
@@ -191,6 +196,22 @@ final class SourcePause implements AutoCloseable {
             throw pauseFailed(e);
         }
         return List.copyOf(positionsAtStart);
+    }
+
+    /** A shard without slots is not paused, and Valkey completes an atomic migration to it although the exporter is. */
+    private void requireNoImportByNewShard() throws RetryLaterException, InterruptedException {
+        try (SourceNodes nodes = new SourceNodes(source, ServerAccess.PROBE_CLIENT_NAME, TIMEOUT)) {
+            for (Shard shard : source.shards()) {
+                Node primary = shard.primary();
+                if (shard.slots().isEmpty()
+                        && primary != null
+                        && primary.reachable()
+                        && nodes.isImportingAtomically(shard.name())) {
+                    throw new RetryLaterException(
+                            primary.address() + " is importing its first slots, and would accept writes to them");
+                }
+            }
+        }
     }
 
     private static OperatorNeededException pauseFailed(RetryLaterException cause) {

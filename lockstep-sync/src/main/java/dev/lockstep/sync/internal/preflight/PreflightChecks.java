@@ -322,9 +322,9 @@ final class PreflightChecks {
         // Keep only the selected databases that would map to a database that the target lacks.
         sourceDatabases.removeIf(database -> !selection.hasSourceDatabase(database));
         ServerFacts target = facts.targets().get(0);
-        boolean hasOnlyDatabaseZero = facts.isTargetSharded() && !target.mayHaveClusterDatabases();
         String setting = facts.isTargetSharded() ? "cluster-databases" : "databases";
-        long targetDatabaseCount = hasOnlyDatabaseZero ? 1 : target.setting(setting, 16);
+        long targetDatabaseCount =
+                facts.isTargetSharded() && !target.mayHaveClusterDatabases() ? 1 : target.setting(setting, 16);
         sourceDatabases.removeIf(database -> selection.mapping().targetDatabase(database) < targetDatabaseCount);
         if (sourceDatabases.isEmpty()) {
             return;
@@ -335,8 +335,7 @@ final class PreflightChecks {
                         ? "the target cluster has database 0 only"
                         : "the target has " + targetDatabaseCount);
         String advice = facts.isTargetSharded() && targetDatabaseCount == 1
-                ? "Choose database 0 (--databases 0), map the others to it (--map-database), or "
-                        + (hasOnlyDatabaseZero ? "copy to a target that is no cluster" : "set cluster-databases there")
+                ? "Choose database 0 (--databases 0), map the others to it (--map-database), set cluster-databases there (Valkey 9), or copy to a target that is no cluster"
                 : "Set " + setting + " in the target's configuration to more, or choose some (--databases)";
         if (selection.filter().isAll()) {
             fail(message, advice);
