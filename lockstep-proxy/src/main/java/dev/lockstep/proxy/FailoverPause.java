@@ -19,13 +19,12 @@ final class FailoverPause {
     /** The epoch in which each sentinel last named this primary outside a failover. The failover that promoted it must not count. */
     private final Map<NodeAddress, Long> settledEpochs = new HashMap<>();
 
-    private boolean failingOver;
-    private long beganAtNanos;
+    /** Since when each sentinel reports a failover. One that is stuck must not hide another's. */
+    private final Map<NodeAddress, Long> beganAtNanos = new HashMap<>();
 
     /** Returns whether requests pause now. */
     boolean update(List<SentinelView> sentinels, Predicate<NodeAddress> isPrimary, long nowNanos) {
-        boolean before = failingOver;
-        failingOver = false;
+        boolean paused = false;
         for (SentinelView sentinel : sentinels) {
             NodeAddress named = sentinel.primary();
             if (!sentinel.reachable() || named == null) {
@@ -35,13 +34,12 @@ final class FailoverPause {
             Long settledEpoch = settledEpochs.get(sentinel.address());
             if (!inProgress && isPrimary.test(named)) {
                 settledEpochs.put(sentinel.address(), sentinel.configEpoch());
-            } else if (settledEpoch != null) {
-                failingOver |= inProgress || sentinel.configEpoch() > settledEpoch;
+                beganAtNanos.remove(sentinel.address());
+            } else if (settledEpoch != null && (inProgress || sentinel.configEpoch() > settledEpoch)) {
+                paused |= nowNanos - beganAtNanos.computeIfAbsent(sentinel.address(), address -> nowNanos)
+                        < MAX_PAUSE_NANOS;
             }
         }
-        if (failingOver && !before) {
-            beganAtNanos = nowNanos;
-        }
-        return failingOver && nowNanos - beganAtNanos < MAX_PAUSE_NANOS;
+        return paused;
     }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.SentinelView;
 import java.util.List;
+import java.util.function.BiFunction;
 import org.junit.jupiter.api.Test;
 
 class FailoverPauseTest {
@@ -32,5 +33,19 @@ class FailoverPauseTest {
         assertThat(pauses(OTHER, 1, "master", 0)).isFalse();
         assertThat(pauses(OTHER, 1, FAILING_OVER, 0)).isFalse();
         assertThat(pauses(PRIMARY, 2, FAILING_OVER, 0)).isFalse();
+    }
+
+    @Test
+    void aStuckFailoverDoesNotHideThatOfAnotherSentinel() {
+        BiFunction<Integer, String, SentinelView> view = (port, flags) ->
+                new SentinelView(new NodeAddress("sentinel", port), true, null, PRIMARY, 1, flags, 2, 2);
+        pause.update(List.of(view.apply(1, "master"), view.apply(2, "master")), PRIMARY::equals, 0);
+        pause.update(List.of(view.apply(1, FAILING_OVER), view.apply(2, "master")), PRIMARY::equals, 0);
+
+        assertThat(pause.update(
+                        List.of(view.apply(1, FAILING_OVER), view.apply(2, FAILING_OVER)),
+                        PRIMARY::equals,
+                        2 * FailoverPause.MAX_PAUSE_NANOS))
+                .isTrue();
     }
 }
