@@ -27,6 +27,7 @@ final class PrimaryRoute {
     private FailoverPause failoverPause = new FailoverPause();
     private @Nullable String runId;
     private @Nullable String replicationId;
+    private @Nullable NodeAddress previousAddress;
     private @Nullable PrimaryVerifier verifier;
     private long verifierStartedAtNanos;
     private @Nullable Throwable verifierFailure;
@@ -54,9 +55,10 @@ final class PrimaryRoute {
         boolean replaced = primary.runId() != null && !primary.runId().equals(runId);
         if (replaced) {
             close();
-            warnIfUnrelated(primary);
+            warnIfDataMayBeOlder(primary);
             primaryChanges += runId == null ? 0 : 1;
             runId = primary.runId();
+            previousAddress = address;
             failoverPause = new FailoverPause();
         }
         ReplicationInfo info = primary.info();
@@ -85,9 +87,11 @@ final class PrimaryRoute {
         return replaced || unfit;
     }
 
-    private void warnIfUnrelated(Node primary) {
+    private void warnIfDataMayBeOlder(Node primary) {
         ReplicationInfo info = primary.info();
-        if (replicationId != null && info != null && !replicationId.equals(info.parentHistory())) {
+        if (primary.address().equals(previousAddress)) {
+            LOG.warn("The primary {} has restarted, and has only what it had saved to disk", previousAddress);
+        } else if (replicationId != null && info != null && !replicationId.equals(info.parentHistory())) {
             LOG.warn(
                     "The new primary {} does not continue the previous one's replication stream, so it may have older data",
                     primary.address());
