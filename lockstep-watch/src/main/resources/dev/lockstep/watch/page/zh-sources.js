@@ -395,22 +395,40 @@ a primary was loading its data
     有主节点正在加载数据
 shard {} had no primary that answered the backup
     分片 {1} 没有响应备份的主节点
-the source moves whole slots at once, which needs a new snapshot
-    源端在整体迁移槽位，需要新的快照
+slots moved atomically while several databases were in use, and Valkey may then replicate writes to the wrong database
+    槽位在使用多个数据库时发生了原子迁移，此时 Valkey 可能把写入复制到错误的数据库
+{} is importing its first slots, and would accept writes to them
+    {1} 正在导入它的第一批槽位，之后会接受对这些槽位的写入
+a shard failed over while it imported slots atomically
+    有分片在原子导入槽位期间发生了故障转移
+slots moved atomically, and the stream lacks the beginning of that move (offset {})
+    槽位发生了原子迁移，而复制流中缺少这次迁移的开头（偏移量 {1}）
+the spool of an importing shard has changed: {}
+    正在导入的分片的 spool 已变化：{1}
+a source shard has left
+    一个源端分片已离开
+slot {} moved atomically, and its new owner lacks that move
+    槽位 {1} 发生了原子迁移，但它的新所有者缺少这次迁移
+slot {} has left its shard, and no other shard has it
+    槽位 {1} 已离开原分片，但没有其他分片拥有它
+slots have moved, and the end of that move did not reach the spool
+    槽位已迁移，但这次迁移的结尾没有到达 spool
+source shard {} gave away its last slot before all its writes had arrived
+    源端分片 {1} 在它的写入全部到达之前就迁出了最后一个槽位
+slots that source shard {} imported atomically moved on before the copy had followed them
+    源端分片 {1} 原子导入的槽位，在同步跟上之前又迁走了
+source shard {} imported slots atomically, and the copy could not follow their former primary up to that move
+    源端分片 {1} 原子导入了槽位，而同步未能跟随它们的原主节点直到这次迁移
+the stream after the snapshot of a new shard has not arrived yet
+    新分片快照之后的复制流尚未到达
 the source moved slots to and fro while the copy was behind
     同步任务落后期间，源端来回迁移了槽位
 the target lost what was removed from a slot before it was given away
     槽位迁出之前在目标端所做的删除丢失了
 source shard {} was flushed while slots were on their way
     源端分片 {1} 在槽位迁移期间被清空
-the source moves whole slots at once, and the stream lacks the beginning of that move (offset {})
-    源端在整体迁移槽位，而复制流中缺少这次迁移的开头（偏移量 {1}）
-the shard imports whole slots at once, and its copy waits for the end of that
-    该分片正在整体导入槽位，同步会等到导入结束
 slot {} did not go from source shard {} to {}, where something was done to it (offset {})
     槽位 {1} 并未从源端分片 {2} 迁到 {3}，却在那里被修改了（偏移量 {4}）
-slots that source shard {} imported at once moved on before the copy had followed them
-    源端分片 {1} 整体导入的槽位，在同步跟上之前又迁走了
 nothing is left to be copied: {}
     没有可以继续同步的内容：{1}
 source shard {} failed over while another one takes its slots
@@ -419,8 +437,6 @@ slots came from a shard that had not caught up
     槽位来自一个尚未追上的分片
 a source shard has not heard yet that its slots have moved
     有源端分片还不知道它的槽位已经迁走
-source shard {} imports whole slots at once; its full copy begins when that has ended
-    源端分片 {1} 正在整体导入槽位；结束后开始它的全量同步
 slots left source shard {} during its full copy
     全量同步期间有槽位迁出了源端分片 {1}
 slots of source shard {} are moving; a full copy begins when they have stopped
@@ -469,18 +485,12 @@ no shard of the source has the slots {}
     源端的槽位 {1} 不属于任何分片
 no shard owns slot {} of the target
     目标端的槽位 {1} 不属于任何分片
-the source made its snapshot while whole slots were on their way to it
-    源端生成快照时，正有槽位整体迁入
 {} closed the connection on which it was to tell of changes
     {1} 关闭了用于通知变更的连接
 the snapshot does not have the history of the source's primary
     快照的复制历史与源端主节点的不同
 the source was empty, and has keys now, which are asked for
     源端原来是空的，现在有了键，正在请求这些键
-the spool has no room for the slots that a shard imports at once
-    spool 放不下分片整体导入的槽位
-a shard failed over while it imported whole slots at once
-    有分片在整体导入槽位期间发生了故障转移
 no snapshot has begun to arrive within {} s{}
     {1} 秒内没有开始收到快照{2}
 the source began a new full copy
