@@ -50,7 +50,8 @@ public record SlotMigration(boolean isImport, BitSet slots) {
         return "";
     }
 
-    private static BitSet parseSlots(String ranges) {
+    /** Parses ranges such as {@code 0-9 20-29}. */
+    public static BitSet parseSlots(String ranges) {
         BitSet slots = new BitSet();
         for (String text : ranges.strip().split(" ", -1)) {
             NodeLine.Range range = NodeLine.Range.parse(text);

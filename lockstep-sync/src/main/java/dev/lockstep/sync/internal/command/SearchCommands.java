@@ -52,4 +52,9 @@ public final class SearchCommands {
                 + " was called at the source and is not copied, since it changes search indexes and no keys. Call it at the"
                 + " target too";
     }
+
+    /** Whether a module's command belongs to the search module, whose first argument names an index and not a key. */
+    public static boolean isSearchCommand(RespCommand args) {
+        return args.name().contains("FT.");
+    }
 }

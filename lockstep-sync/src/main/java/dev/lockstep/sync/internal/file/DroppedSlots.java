@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.file;
 import dev.lockstep.sync.internal.command.EffectDecision;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.command.SearchCommands;
 import dev.lockstep.sync.internal.rdb.RdbString;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
@@ -52,10 +53,9 @@ public final class DroppedSlots {
     }
 
     public boolean dropsCommand(RespCommand args, long number) {
-        // A module's command has its key first. A search index has a name, but is no key.
-        boolean isModuleWrite = ReplicatedCommand.of(args) == null
-                && args.argCount() > 1
-                && !args.name().contains("FT.");
+        // A module's command has its key first.
+        boolean isModuleWrite =
+                ReplicatedCommand.of(args) == null && args.argCount() > 1 && !SearchCommands.isSearchCommand(args);
         int slot = isModuleWrite ? args.slot(1) : ReplicatedCommand.slotOf(args);
         return slot < 0 ? args.argEquals(0, "TRIMSLOTS") : drops(slot, number);
     }

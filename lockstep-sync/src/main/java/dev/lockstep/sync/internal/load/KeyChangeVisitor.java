@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.command.EffectDecision;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.command.SearchCommands;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.file.DataFile;
 import dev.lockstep.sync.internal.file.VerifiedFile;
@@ -67,7 +68,7 @@ interface KeyChangeVisitor {
 
     /** A module's command. */
     default void onUnknownCommand(int database, RespCommand args) throws RetryLaterException, InterruptedException {
-        if (!args.name().contains("FT.")) { // a search index has a name, but is no key
+        if (!SearchCommands.isSearchCommand(args)) {
             onWrite(DatabaseKey.of(database, args.bytes(1)));
         }
     }

@@ -36,7 +36,7 @@ final class AtomicMigrationFilter {
     private String importReplicationId;
 
     private boolean hasUnmarkedCleanups;
-    private boolean expectsLibraries;
+    private boolean expectsFunctionRestore;
     private boolean positionDue;
     private int successMarkerBytes;
 
@@ -96,7 +96,7 @@ final class AtomicMigrationFilter {
             if (event != null) {
                 onEvent(event, unit, unit.command(i));
             }
-            if (event != null || imports.contains(unit.command(i)) || takeLibraries(unit.command(i))) {
+            if (event != null || imports.contains(unit.command(i)) || consumeFunctionRestore(unit.command(i))) {
                 filtered = filtered.withCommand(i, NO_OP);
             }
         }
@@ -108,9 +108,10 @@ final class AtomicMigrationFilter {
     }
 
     /** Redis begins each import with the exporter's function libraries, which the target has from that shard. */
-    private boolean takeLibraries(RespCommand args) {
-        boolean isLibraries = expectsLibraries && ReplicatedCommand.of(args) == ReplicatedCommand.FUNCTION_RESTORE;
-        expectsLibraries &= !isLibraries;
+    private boolean consumeFunctionRestore(RespCommand args) {
+        boolean isLibraries =
+                expectsFunctionRestore && ReplicatedCommand.of(args) == ReplicatedCommand.FUNCTION_RESTORE;
+        expectsFunctionRestore &= !isLibraries;
         return isLibraries;
     }
 
@@ -118,7 +119,7 @@ final class AtomicMigrationFilter {
             throws RetryLaterException, InterruptedException {
         SlotImport ended = imports.apply(event);
         positionDue |= event.startsOrEndsImport();
-        expectsLibraries = event.kind() == SlotMigrationEvent.Kind.IMPORT_STARTED;
+        expectsFunctionRestore = event.kind() == SlotMigrationEvent.Kind.IMPORT_STARTED;
         switch (event.kind()) {
             case IMPORT_STARTED -> importReplicationId = generation.replicationIdAt(unit.endOffset());
             case IMPORT_SUCCEEDED -> {

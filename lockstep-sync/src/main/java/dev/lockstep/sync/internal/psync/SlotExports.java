@@ -55,7 +55,7 @@ final class SlotExports {
         final BitSet keptSlots = new BitSet();
 
         /** The slots that have migrated key by key. */
-        final BitSet keywiseSlots = new BitSet();
+        final BitSet nonAtomicSlots = new BitSet();
 
         Ownership(SourceNodes.SlotsAtPosition sample, long receivedOffset) {
             view = sample.slots();
@@ -94,7 +94,7 @@ final class SlotExports {
             return false;
         }
         ImportedKeys imported = findImport(current, slot);
-        if (current.keywiseSlots.get(slot) || !trailingDeletes(current, unit).contains(slot, unit.endOffset())) {
+        if (current.nonAtomicSlots.get(slot) || !trailingDeletes(current, unit).contains(slot, unit.endOffset())) {
             return false;
         }
         if (imported == null) {
@@ -173,10 +173,10 @@ final class SlotExports {
         return deletes;
     }
 
-    /** Returns the import of a slot that has left. If there is none, the slot is among the kept or the keywise slots afterwards. */
+    /** Returns the import of a slot that has left. If there is none, the slot is among the kept or the non-atomic slots afterwards. */
     private @Nullable ImportedKeys findImport(Ownership current, int slot)
             throws RetryLaterException, InterruptedException {
-        if (current.keptSlots.get(slot) || current.keywiseSlots.get(slot)) {
+        if (current.keptSlots.get(slot) || current.nonAtomicSlots.get(slot)) {
             return null;
         }
         ImportedKeys known = coverage.completedImportOf(slot);
@@ -199,7 +199,7 @@ final class SlotExports {
             if (sample.slots().ownsOrImports(slot) && readUpTo(log, sample.position())) {
                 slotsOfOwner.stream()
                         .filter(each -> log.completedImportOf(each) == null)
-                        .forEach(current.keywiseSlots::set);
+                        .forEach(current.nonAtomicSlots::set);
                 return log.completedImportOf(slot);
             }
         }
