@@ -148,7 +148,6 @@ class DocumentsTest {
                 .map(block -> block.group(1).strip())
                 .filter(block -> !block.contains("@WithLocalRedis")) // a sketch of an annotation
                 .filter(block -> !block.startsWith("RestClient ")) // a sketch of two clients
-                .filter(block -> !block.startsWith("package shop;")) // .ci/parts/spring builds it
                 .toList();
 
         assertThat(shown).isNotEmpty();
@@ -165,6 +164,7 @@ class DocumentsTest {
                 "docs/migrate",
                 "docs/install",
                 "docs/try",
+                "docs/walk-through",
                 "docs/proxy",
                 "docs/backup"
             })
@@ -213,12 +213,7 @@ class DocumentsTest {
                     DEPENDENCY.matcher(Repository.read(page)).results().toList()) {
                 String artifact = xml(found.group(), "/dependency/artifactId");
                 if (!artifact.startsWith("lockstep")) {
-                    assertThat(found.group().contains("<version>")
-                                    || Repository.read(page).contains("<parent>"))
-                            .as(
-                                    "%s in %s has a version, or gets it from Spring Boot's parent",
-                                    artifact, Repository.name(page))
-                            .isTrue();
+                    assertThat(found.group()).as(Repository.name(page)).contains("<version>");
                     continue;
                 }
                 assertThat(xml(found.group(), "concat(/dependency/groupId, ':', /dependency/version)"))
