@@ -35,6 +35,7 @@ final class ClusterRules {
             Rule.ofState("open-slots", Set.of(CLUSTER_NODES), ClusterRules::openSlots),
             Rule.ofState("disputed-slots", Set.of(CLUSTER_NODES), ClusterRules::disputedSlots),
             Rule.ofState(SLOT_MIGRATION, Set.of(), ClusterRules::slotMigration),
+            Rule.ofConfig("cluster-databases", Set.of(), ClusterRules::clusterDatabases),
             Rule.ofConfig("few-primaries", Set.of(), ClusterRules::fewPrimaries),
             Rule.ofConfig("node-timeout", Set.of(SETTINGS), ClusterRules::nodeTimeout));
 
@@ -120,6 +121,18 @@ final class ClusterRules {
                         "Wait for its end before a switchover or a restart");
             }
         });
+    }
+
+    /** Not a {@link KnownBug}, since no release is known to fix it. */
+    private static void clusterDatabases(ObservedFacts facts, Reporter reporter) {
+        if (facts.isCluster()
+                && facts.servers().anyMatch(node -> node.settings().number("cluster-databases", 1) > 1)) {
+            reporter.note(
+                    Location.CLUSTER,
+                    "the cluster has several databases",
+                    "An atomic slot migration of Valkey 9.1 can put concurrent writes into the wrong database",
+                    "Move slots key by key, not with CLUSTER MIGRATESLOTS");
+        }
     }
 
     private static void reportSlots(

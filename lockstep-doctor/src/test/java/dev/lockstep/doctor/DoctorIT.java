@@ -1,6 +1,7 @@
 package dev.lockstep.doctor;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
@@ -172,6 +173,18 @@ class DoctorIT {
             assertThat(codes(report))
                     .as(report.toString())
                     .contains("open-slots", "disputed-slots", "few-primaries", "nobody-may-take-over", "node-timeout");
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void a_cluster_with_several_databases_is_told_not_to_move_slots_atomically() {
+        assumeThat(LocalRedis.cluster().supportsClusterDatabases())
+                .as("databases in a cluster")
+                .isTrue();
+        try (LocalDeployment cluster =
+                LocalRedis.cluster().replicas(0).clusterDatabases(2).start()) {
+            assertThat(examine(cluster).findings()).extracting(Finding::code).contains("cluster-databases");
         }
     }
 

@@ -45,6 +45,12 @@ Their keys lie on two nodes, and commands with several of them fail
     {1} 正在迁入槽位 {2}
 {} is exporting slots {}
     {1} 正在迁出槽位 {2}
+the cluster has several databases
+    集群有多个数据库
+An atomic slot migration of Valkey 9.1 can put concurrent writes into the wrong database
+    Valkey 9.1 的原子槽位迁移可能把并发写入放进错误的数据库
+Move slots key by key, not with CLUSTER MIGRATESLOTS
+    请逐键迁移槽位，不要使用 CLUSTER MIGRATESLOTS
 A failover of this shard aborts the atomic slot migration
     该分片发生故障转移会中止这次原子槽位迁移
 Wait for its end before a switchover or a restart
