@@ -6,6 +6,7 @@ import dev.lockstep.drill.NodeLane;
 import dev.lockstep.drill.internal.faults.FaultTable.Target;
 import dev.lockstep.drill.internal.faults.FaultTable.Trait;
 import dev.lockstep.drill.internal.report.Formats;
+import dev.lockstep.local.LocalServer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -34,6 +35,7 @@ public final class FaultLoop {
     public static final int MIN_CALLS_PER_FAULT = 200;
 
     private static final long TIMEOUT_NANOS = 60_000_000_000L;
+    private static final int LOG_TAIL_LINES = 40;
     /** The effects of a fault show in the calls right after it, so this many calls still count as part of the fault. */
     private static final long CALLS_AFTER_HEALING = 2L * MIN_CALLS_PER_FAULT;
 
@@ -281,6 +283,10 @@ public final class FaultLoop {
     private void abort(String reason) {
         if (failureReason == null) {
             failureReason = reason;
+            // The logs are deleted with the servers, and only they say why a failover or a sync did not happen.
+            for (LocalServer server : context.deployment().servers()) {
+                progressLog.accept("Log of " + server.name() + ":\n" + server.logTail(LOG_TAIL_LINES));
+            }
         }
     }
 
