@@ -282,3 +282,16 @@ tests:
         eval_time: 8m
         exp_samples:
           - {labels: '{alertname="LockstepCacheUnfollowed"}', value: 1}
+
+  - name: a proxy fires without a primary, but not in a failover
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_proxy_primary_available{job="proxy", instance="a"}', values: 1 0 0 1 0x4}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 7m
+        exp_samples:
+          - {labels: '{alertname="LockstepProxyWithoutPrimary"}', value: 1}

@@ -101,6 +101,15 @@ groups:
           summary: 'No comparison of the copy at {{ $labels.instance }} has ended for two days. Its log says why.'
 
   # One alert for each job, however many instances the application has.
+  - name: lockstep-proxy
+    rules:
+      - alert: LockstepProxyWithoutPrimary
+        expr: lockstep_proxy_primary_available == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }}: the proxy reaches no primary. Its log says why.'
+
   - name: lockstep-client
     rules:
       # A rollback without a failover may come from a forged session token, which must not wake anybody.

@@ -20,6 +20,8 @@ class DeployedMetersTest {
     private static final Pattern METER =
             Pattern.compile("\\b(?:builder|add|counter|gauge|flag|seconds)\\(\\s*(?:registry,\\s*)?\"([a-z.]+)\"");
 
+    private static final Pattern PREFIX = Pattern.compile("\"lockstep\\.((?:readthrough|proxy)\\.)\" \\+");
+
     private static final Set<String> METERS = Repository.mainSources().stream()
             .map(Repository::read)
             .filter(source -> source.contains("import io.micrometer."))
@@ -27,7 +29,11 @@ class DeployedMetersTest {
             .collect(toSet());
 
     private static Stream<String> meters(String source) {
-        String prefix = source.contains("\"lockstep.readthrough.\" +") ? "readthrough." : "";
+        String prefix = PREFIX.matcher(source)
+                .results()
+                .map(found -> found.group(1))
+                .findFirst()
+                .orElse("");
         return METER.matcher(source)
                 .results()
                 .map(meter -> meter.group(1))
