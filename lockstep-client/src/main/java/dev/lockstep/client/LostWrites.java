@@ -58,12 +58,13 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
                             ? ". After a failover, it may lack the keys of slots that had just moved to it"
                             : "");
         }
-        String keys =
-                String.join(", ", writes.stream().limit(5).map(Write::keyText).toList());
+        List<String> keys =
+                writes.stream().map(Write::keyText).distinct().limit(6).toList();
+        String examples = keys.size() > 5 ? String.join(", ", keys.subList(0, 5)) + ", …" : String.join(", ", keys);
         long certainCount = writes.stream().filter(Write::certain).count();
         boolean anyUncertain = certainCount < writes.size();
         String summary = (anyUncertain ? "Possibly " : "") + writes.size() + " writes lost in shard " + shard
-                + (writes.isEmpty() ? "" : " (" + keys + (writes.size() > 5 ? ", …" : "") + ")")
+                + (writes.isEmpty() ? "" : " (" + examples + ")")
                 + (anyUncertain ? ", " + certainCount + " of them for certain" : "")
                 + (forgotten == 0 ? "" : ", and " + forgotten + " whose keys are unknown");
         return confirmedToo
