@@ -20,6 +20,7 @@ import dev.lockstep.readthrough.internal.read.NearValues;
 import dev.lockstep.readthrough.internal.read.ReadExecutor;
 import dev.lockstep.readthrough.internal.read.Refreshes;
 import dev.lockstep.readthrough.internal.read.ReplicaLoadHandler;
+import dev.lockstep.readthrough.internal.read.UnresponsiveShards;
 import dev.lockstep.readthrough.internal.redis.Keyspace;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
@@ -28,6 +29,7 @@ import dev.lockstep.readthrough.internal.support.TimeAndRandom;
 import dev.lockstep.readthrough.internal.support.Warnings;
 import dev.lockstep.readthrough.internal.write.Invalidator;
 import dev.lockstep.readthrough.internal.write.WriterTransactions;
+import dev.lockstep.topology.Shard;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -134,6 +136,7 @@ public final class CacheFactory {
                 spec,
                 gate,
                 entries,
+                new UnresponsiveShards(this::shardOfSlot, entries::get, timeAndRandom.nanoClock()),
                 loads,
                 timeAndRandom,
                 warnings,
@@ -231,6 +234,11 @@ public final class CacheFactory {
                 redis.primary().within(READ_TIMEOUT));
         nearCaches.add(near);
         return near;
+    }
+
+    private String shardOfSlot(int slot) {
+        Shard shard = redis.topology().shardOf(slot);
+        return shard == null ? "" : shard.name();
     }
 
     /**

@@ -74,7 +74,7 @@ final class ParentGenerations {
         SlotEpoch epoch = (state == null ? GateState.INITIAL : state).epochAt(generationKey.slot());
         EntryReply cached = recentGenerations.get(generationKey.key());
         String generation = cached == null ? null : validGeneration(cached, epoch, policy);
-        if (generation != null || epoch.isClosed() || unresponsiveShards.shouldSkip(epoch, epoch)) {
+        if (generation != null || epoch.isClosed() || unresponsiveShards.shouldSkip(generationKey)) {
             return CompletableFuture.completedFuture(generation);
         }
         long sentAtNanos = timeAndRandom.nanoClock().getAsLong();
@@ -91,7 +91,7 @@ final class ParentGenerations {
                     return entries.compareAndSet(generationKey.key(), reply.text(), text, policy.ttlMillis());
                 })
                 .thenApply(reply -> {
-                    unresponsiveShards.recordReply(epoch, reply, sentAtNanos);
+                    unresponsiveShards.recordReply(generationKey, reply, sentAtNanos);
                     if (!parent.isPerRow()) {
                         recentGenerations.put(generationKey.key(), reply, sentAtNanos);
                     }

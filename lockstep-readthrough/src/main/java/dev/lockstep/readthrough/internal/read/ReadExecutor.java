@@ -164,7 +164,7 @@ public final class ReadExecutor<K, V> {
                     generationKey.slot(),
                     timeAndRandom.uniqueIds().get(),
                     keyspace.generationPolicy());
-            return unresponsiveShards.shouldSkip(initial.keyEpoch(), initial.generationEpoch())
+            return unresponsiveShards.shouldSkip(valueKey) || unresponsiveShards.shouldSkip(generationKey)
                     ? initial.afterGetOrClaim(EntryReply.UNAVAILABLE, EntryReply.UNAVAILABLE)
                     : initial;
         }
@@ -177,7 +177,7 @@ public final class ReadExecutor<K, V> {
                     // send that first: if the same node then accepts the claim, it was still a primary.
                     parentFingerprint = parentGenerations.fingerprintOf(keyspace);
                     cachedGeneration = recentGenerations.get(generationKey.key());
-                    pendingGeneration = cachedGeneration == null ? entries.get(generationKey.key()) : null;
+                    pendingGeneration = cachedGeneration == null ? unresponsiveShards.get(generationKey) : null;
                     pendingReply = guardKey == null
                             ? getOrClaim()
                             : legacyGuard.readGuarded(guardKey, valueKey, state, this::getOrClaim);
@@ -206,7 +206,10 @@ public final class ReadExecutor<K, V> {
                 return;
             }
             EntryReply reply = pending.toCompletableFuture().join();
-            unresponsiveShards.recordReply(state.keyEpoch(), reply, sentAtNanos);
+            unresponsiveShards.recordReply(
+                    state.nextStep() == ReadState.Step.CREATE_GENERATION ? generationKey : valueKey,
+                    reply,
+                    sentAtNanos);
             state = state.nextStep() == ReadState.Step.GET_OR_CLAIM
                     ? state.afterGetOrClaim(reply, awaitGeneration())
                     : state.afterCompareAndSet(reply);
@@ -379,6 +382,7 @@ public final class ReadExecutor<K, V> {
             CacheConfig<V> spec,
             Gate gate,
             RedisEntries entries,
+            UnresponsiveShards unresponsiveShards,
             LoadExecutor<K, V> loads,
             TimeAndRandom timeAndRandom,
             Warnings warnings,
@@ -394,7 +398,7 @@ public final class ReadExecutor<K, V> {
         activeClaims = new ActiveClaims(spec, entries, timeAndRandom.nanoClock());
         legacyGuard = new LegacyKeyGuard(spec, entries);
         costMonitor = new ReadCostMonitor(keyspace, spec, timeAndRandom.nanoClock(), warnings);
-        unresponsiveShards = new UnresponsiveShards(timeAndRandom.nanoClock());
+        this.unresponsiveShards = unresponsiveShards;
         recentGenerations = new RecentGenerations(timeAndRandom.nanoClock());
         parentGenerations = new ParentGenerations(gate, entries, recentGenerations, unresponsiveShards, timeAndRandom);
     }
@@ -463,7 +467,9 @@ public final class ReadExecutor<K, V> {
                 && read.state.nextStep() == ReadState.Step.GET_OR_CLAIM
                 && !legacyGuard.isSet(read.guardKey);
         read.parentFingerprint = parentGenerations.fingerprintOf(keyspace);
-        ReadState peeked = guardMissing ? null : entries.peek(read.state, read.valueKey, read.generationKey);
+        ReadState peeked = guardMissing
+                ? null
+                : RedisEntries.peek(read.state, read.valueKey, read.generationKey, unresponsiveShards::get);
         if (peeked != null && read.parentFingerprint.join() != null) {
             read.state = peeked;
             if (tryCompleteAsHit(read)) {

@@ -1,62 +1,80 @@
 package dev.lockstep.readthrough.internal.read;
 
 import dev.lockstep.readthrough.internal.protocol.EntryReply;
-import dev.lockstep.readthrough.internal.protocol.GateState.SlotEpoch;
-import java.util.Map;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * A circuit breaker for Redis shards, which it identifies by replication ID. After a timeout, cache reads skip the shard briefly, and then
- * one read tries again.
- */
-final class UnresponsiveShards {
+/** A circuit breaker for Redis shards. After a timeout, cache reads skip the shard until it answers a background probe. Thread-safe. */
+public final class UnresponsiveShards {
 
     private static final Logger log = LoggerFactory.getLogger(UnresponsiveShards.class);
 
-    private static final long SKIP_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
-    private static final long SLOW_FAILURE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+    /** A little below the readers' timeout. A quicker failure is an error reply, which may concern only one key. */
+    private static final long MIN_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
+    /** About a minute. Then a read tries again, so that an unused cache does not probe forever. */
+    static final int MAX_PROBES = 240;
+
+    private final IntFunction<String> shardOfSlot;
+    private final Function<String, CompletionStage<EntryReply>> reader;
     private final LongSupplier nanoClock;
-    private final Map<String, Long> retryAtNanosByReplicationId = new ConcurrentHashMap<>();
+    private final Set<String> skippedShards = ConcurrentHashMap.newKeySet();
 
-    UnresponsiveShards(LongSupplier nanoClock) {
+    /** @param reader reads a key without blocking */
+    public UnresponsiveShards(
+            IntFunction<String> shardOfSlot,
+            Function<String, CompletionStage<EntryReply>> reader,
+            LongSupplier nanoClock) {
+        this.shardOfSlot = shardOfSlot;
+        this.reader = reader;
         this.nanoClock = nanoClock;
     }
 
-    /** Whether to skip either shard that a read needs: that of its key, or that of its namespace's generation token. */
-    boolean shouldSkip(SlotEpoch keyEpoch, SlotEpoch generationEpoch) {
-        return !retryAtNanosByReplicationId.isEmpty()
-                && (shouldSkip(keyEpoch)
-                        || (!generationEpoch.replicationId().equals(keyEpoch.replicationId())
-                                && shouldSkip(generationEpoch)));
+    boolean shouldSkip(RedisKey key) {
+        return !skippedShards.isEmpty() && skippedShards.contains(shardOfSlot.apply(key.slot()));
     }
 
-    private boolean shouldSkip(SlotEpoch epoch) {
-        Long retryAtNanos = retryAtNanosByReplicationId.get(epoch.replicationId());
-        long nowNanos = nanoClock.getAsLong();
-        if (retryAtNanos == null || nowNanos - retryAtNanos < 0) {
-            return retryAtNanos != null;
-        }
-        // The thread that extends the pause tries Redis; the others keep skipping it.
-        return !retryAtNanosByReplicationId.replace(epoch.replicationId(), retryAtNanos, nowNanos + SKIP_NANOS);
+    /** Reads a key, and records the outcome. */
+    CompletionStage<EntryReply> get(RedisKey key) {
+        long sentAtNanos = nanoClock.getAsLong();
+        return reader.apply(key.key()).thenApply(reply -> {
+            recordReply(key, reply, sentAtNanos);
+            return reply;
+        });
     }
 
-    /** Records the outcome of a command. An empty replication ID in the reply counts as a failure. */
-    void recordReply(SlotEpoch epoch, EntryReply reply, long sentAtNanos) {
-        if (!reply.replicationId().isEmpty()) {
-            if (!retryAtNanosByReplicationId.isEmpty()
-                    && retryAtNanosByReplicationId.remove(epoch.replicationId()) != null) {
-                log.debug("The Redis shard with replication ID {} answers again", epoch.replicationId());
-            }
-        } else if (nanoClock.getAsLong() - sentAtNanos > SLOW_FAILURE_NANOS) {
-            if (retryAtNanosByReplicationId.put(epoch.replicationId(), nanoClock.getAsLong() + SKIP_NANOS) == null) {
-                log.debug(
-                        "The Redis shard with replication ID {} timed out, so reads bypass it", epoch.replicationId());
+    void recordReply(RedisKey key, EntryReply reply, long sentAtNanos) {
+        if (isTimeout(reply, sentAtNanos)) {
+            String shard = shardOfSlot.apply(key.slot());
+            if (skippedShards.add(shard)) {
+                log.debug("The Redis shard {} timed out, so reads bypass it", shard);
+                probe(shard, key, 1);
             }
         }
+    }
+
+    private void probe(String shard, RedisKey key, int attempt) {
+        long sentAtNanos = nanoClock.getAsLong();
+        reader.apply(key.key()).whenComplete((reply, failure) -> {
+            if (failure == null && isTimeout(reply, sentAtNanos) && attempt < MAX_PROBES) {
+                probe(shard, key, attempt + 1);
+            } else {
+                skippedShards.remove(shard);
+                log.debug("Reads use the Redis shard {} again", shard);
+            }
+        });
+    }
+
+    /** A failed command has no replication ID. */
+    private boolean isTimeout(EntryReply reply, long sentAtNanos) {
+        return reply.replicationId().isEmpty() && nanoClock.getAsLong() - sentAtNanos > MIN_TIMEOUT_NANOS;
     }
 }

@@ -23,6 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -197,12 +198,16 @@ public final class RedisEntries {
      * Fetches a value and its generation token without setting a claim, and passes both to the read's state machine. Returns the next
      * state; null if the read bypasses Redis, or gets no entry.
      */
-    public @Nullable ReadState peek(ReadState state, RedisKey valueKey, RedisKey generationKey) {
+    public static @Nullable ReadState peek(
+            ReadState state,
+            RedisKey valueKey,
+            RedisKey generationKey,
+            Function<RedisKey, CompletionStage<EntryReply>> reader) {
         if (state.nextStep() != ReadState.Step.GET_OR_CLAIM) {
             return null;
         }
-        CompletionStage<EntryReply> pendingGeneration = get(generationKey.key());
-        EntryReply value = get(valueKey.key()).toCompletableFuture().join();
+        CompletionStage<EntryReply> pendingGeneration = reader.apply(generationKey);
+        EntryReply value = reader.apply(valueKey).toCompletableFuture().join();
         return value.text() == null
                 ? null
                 : state.afterGetOrClaim(

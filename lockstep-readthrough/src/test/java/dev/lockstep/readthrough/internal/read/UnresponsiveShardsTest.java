@@ -3,42 +3,59 @@ package dev.lockstep.readthrough.internal.read;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.readthrough.internal.protocol.EntryReply;
-import dev.lockstep.readthrough.internal.protocol.GateState;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 class UnresponsiveShardsTest {
 
-    private static final GateState.SlotEpoch ONE = new GateState.SlotEpoch(0, "n1", "A");
-    private static final GateState.SlotEpoch OTHER = new GateState.SlotEpoch(100, "n2", "B");
+    private static final RedisKey KEY = RedisKey.of("a");
 
-    private long now;
-    private final UnresponsiveShards silence = new UnresponsiveShards(() -> now);
+    private final Queue<CompletableFuture<EntryReply>> pendingReads = new ArrayDeque<>();
+    private long nowNanos;
+    private final UnresponsiveShards shards = new UnresponsiveShards(slot -> "shard", this::read, () -> nowNanos);
 
-    private void waitedInVain(GateState.SlotEpoch statement, long millis) {
-        long since = now;
-        now += TimeUnit.MILLISECONDS.toNanos(millis);
-        silence.recordReply(statement, EntryReply.UNAVAILABLE, since);
+    private CompletableFuture<EntryReply> read(String key) {
+        CompletableFuture<EntryReply> reply = new CompletableFuture<>();
+        pendingReads.add(reply);
+        return reply;
+    }
+
+    private void failAfter(long millis) {
+        nowNanos += TimeUnit.MILLISECONDS.toNanos(millis);
+        pendingReads.remove().complete(EntryReply.UNAVAILABLE);
     }
 
     @Test
-    void whoWaitedInVainSparesOthersTheWaitAndThenOneTries() {
-        assertThat(silence.shouldSkip(ONE, ONE)).isFalse();
-        waitedInVain(ONE, 250);
-        assertThat(silence.shouldSkip(ONE, ONE)).isTrue();
-        assertThat(silence.shouldSkip(OTHER, ONE)).isTrue();
-        assertThat(silence.shouldSkip(OTHER, OTHER)).isFalse();
-
-        now += TimeUnit.MILLISECONDS.toNanos(200);
-        assertThat(silence.shouldSkip(ONE, ONE)).as("one tries").isFalse();
-        assertThat(silence.shouldSkip(ONE, ONE)).as("the others wait for it").isTrue();
-        silence.recordReply(ONE, new EntryReply(null, "A"), now);
-        assertThat(silence.shouldSkip(ONE, ONE)).isFalse();
+    void readsSkipAShardUntilItAnswersAProbe() {
+        shards.get(KEY);
+        shards.get(KEY);
+        for (int i = 0; i < 10; i++) {
+            failAfter(250);
+            assertThat(shards.shouldSkip(KEY)).isTrue();
+        }
+        pendingReads.remove().complete(new EntryReply(null, "A"));
+        assertThat(shards.shouldSkip(KEY)).isFalse();
+        assertThat(pendingReads).isEmpty();
     }
 
     @Test
-    void aQuickRefusalIsNoSilence() {
-        waitedInVain(ONE, 1);
-        assertThat(silence.shouldSkip(ONE, ONE)).isFalse();
+    void probesEndInALongOutage() {
+        shards.get(KEY);
+        for (int i = 0; i <= UnresponsiveShards.MAX_PROBES; i++) {
+            failAfter(250);
+        }
+        assertThat(shards.shouldSkip(KEY)).isFalse();
+        assertThat(pendingReads).isEmpty();
+    }
+
+    @Test
+    void anErrorFromADistantServerIsNoTimeout() {
+        shards.get(KEY);
+        failAfter(100);
+        assertThat(shards.shouldSkip(KEY)).isFalse();
     }
 }
