@@ -49,7 +49,7 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
                 caches.put(
                         pattern,
                         "near cache of " + near.entries() + " entries"
-                                + (isNearCacheUsed(pattern) ? "" : " (unused so far: no @Cacheable names it)"));
+                                + (isNearCacheUsed(pattern) ? "" : " (not read so far, and no @Cacheable names it)"));
             }
         });
         if (properties.caching().allManagers()

@@ -14,6 +14,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -32,6 +33,9 @@ final class FollowedMethods {
             Map<String, List<FollowRule>> rulesByGlob,
             Map<BeanMethod, List<FollowRule>> rulesByCall) {}
 
+    /** Applications pass 0 or -1 for "all" or "the default", and then read rows that the key does not name. */
+    private static final Pattern PLACEHOLDER_ID = Pattern.compile("(?<![\\p{Alnum}.])(?:0|-1)(?![\\p{Alnum}.])");
+
     private final List<FollowRule> rules;
     private final Predicate<String> isOwnCache;
     private final Supplier<@Nullable CacheInterceptor> interceptor;
@@ -47,6 +51,9 @@ final class FollowedMethods {
 
     /** @param caller null if the application uses the cache directly */
     List<FollowRule> rulesFor(@Nullable BeanMethod caller, String keyText) {
+        if (PLACEHOLDER_ID.matcher(keyText).find()) {
+            return List.of();
+        }
         if (caller == null) {
             return rulesForText(keyText);
         }

@@ -292,7 +292,8 @@ final class PendingLoad {
         if ((strict || source.supportsServerCheck()) && cache.group.shouldLog("unseen load")) {
             log.warn(
                     "Lockstep saw no query in a load of the cache {}, so it cannot tell whether the value is current. {} {}.strict=true."
-                            + " To have a load checked, query on the calling thread, by JdbcTemplate, JPA, MyBatis or in a @Transactional method",
+                            + " To have a load checked, query on the calling thread, by JdbcTemplate, JPA, MyBatis or in a @Transactional method."
+                            + " If the values are in no database, use an ordinary cache: @CachePut stores nothing in a database cache",
                     cache.getName(),
                     strict ? "Such values are not cached, because of" : "Such values are cached, unless you set",
                     cache.group.propertyPrefix());

@@ -92,7 +92,13 @@ final class RuleMatcher {
         return rule.columns().size() == 1
                 && criterion.find()
                 && !criterion.group(1).matches("(Primary)?Key|Id")
+                && !isAbbreviatedId(criterion.group(1), rule.columns().get(0))
                 && !isNamedLike(criterion.group(1), rule.columns().get(0), rule.table());
+    }
+
+    /** Such as {@code pid} for {@code parent_id}. */
+    private static boolean isAbbreviatedId(String name, String column) {
+        return normalize(column).endsWith("id") && name.equalsIgnoreCase(column.charAt(0) + "id");
     }
 
     private List<String> unmatchedVariables(FollowRule rule, MethodKey key) {

@@ -57,7 +57,7 @@ class FollowedMethodsIT {
 
         @Cacheable(cacheNames = "stock", key = "'shop:' + #shop", sync = true)
         public int ofShop(String shop) {
-            return sum("shop = ?", shop);
+            return shop.equals("0") ? sum("true") : sum("shop = ?", shop);
         }
 
         @Cacheable(cacheNames = "stock", sync = true)
@@ -109,6 +109,7 @@ class FollowedMethodsIT {
                     stock.bySku("A1"),
                     stock.inShop("acme", "A1"),
                     stock.ofShop("acme"),
+                    stock.ofShop("0"),
                     stock.search("A%"),
                     stock.all(),
                     stock.others("B2"),
@@ -129,7 +130,7 @@ class FollowedMethodsIT {
 
             TestDatabase.runAt(database, "update stock set amount = 11 where amount = 1");
             await().atMost(Duration.ofSeconds(40))
-                    .untilAsserted(() -> assertThat(touched.get()).containsExactly(15, 11, 13, 15, 17, 15, 11, 15));
+                    .untilAsserted(() -> assertThat(touched.get()).containsExactly(15, 11, 13, 17, 15, 17, 15, 11, 15));
             assertThat(isCached).accepts(untouched);
             assertThat(shop.getBean(DatabaseCaches.class).caches())
                     .containsEntry("stock in Stock.inShop(String, String)", "follows stock(shop, sku)")

@@ -98,8 +98,10 @@ class RuleMatcherTest {
         product(sku)                   | find              | skus       | false
         product(sku), product(id)      | findById          | s          | false
         product(sku)                   | getByKind         | kind       | false
-            product(sku)                   | getBySku          | code       | true
-            categories(id)                 | find              | categoryId | true
+        area(parent_id)                | listByPid         | pid        | true
+        area(id)                       | listByPid         | pid        | false
+        product(sku)                   | getBySku          | code       | true
+        categories(id)                 | find              | categoryId | true
         sys_config(config_key)         | find              | key        | true
         """)
     void aloneInItsCache(String text, String method, String arguments, boolean expected) {

@@ -153,6 +153,13 @@ public final class Invalidator {
                 case COMMIT -> {}
             }
         }
+        if (transaction == null && leaseNanos > 0) {
+            warnings.warnOnce(
+                    "Each eviction from the cache {} outside of a transaction waits {} ms for near caches, which another application may have."
+                            + " If your code evicts in a loop, put the loop into one transaction, or remove those near caches",
+                    keyspace,
+                    TimeUnit.NANOSECONDS.toMillis(leaseNanos));
+        }
         return leaseNanos;
     }
 
