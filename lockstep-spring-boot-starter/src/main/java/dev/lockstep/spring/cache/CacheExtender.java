@@ -57,7 +57,7 @@ final class CacheExtender {
     boolean covers(String name) {
         // The second argument of match() says whether to ignore a suffix such as #30m.
         return isAutoConfigured
-                || features.properties.caching().allManagers()
+                || features.extendsAllCaches
                 || features.databaseNames.match(name, /* ignoreOptions= */ true) != null
                 || features.nearNames.match(name, /* ignoreOptions= */ true) != null;
     }

@@ -71,7 +71,7 @@ final class CacheManagerPostProcessor
                     null,
                     new CacheFeatures(
                             beans.getBean(LockstepCacheProperties.class),
-                            beans.getBean(LockstepProperties.class).timeout(),
+                            beans.getBean(LockstepProperties.class),
                             beans.getBeanProvider(DatabaseCacheFactory.class).getIfAvailable()));
         }
         return Objects.requireNonNull(features.get());

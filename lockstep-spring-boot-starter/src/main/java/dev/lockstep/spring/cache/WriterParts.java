@@ -14,6 +14,7 @@ import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.core.RedisAccessor;
 import org.springframework.data.redis.core.RedisTemplate;
+import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
@@ -30,6 +31,12 @@ record WriterParts(
      * reflection, because the writer has no getters, and this module is compiled against an older Spring Data. */
 
     private static final String ASYNC_WRITES_FIELD = "asynchronousWrites";
+    private static final String DEFAULT_WRITER = "org.springframework.data.redis.cache.DefaultRedisCacheWriter";
+
+    static final boolean IS_ASYNC_BY_DEFAULT = ReflectionUtils.findField(
+                    ClassUtils.resolveClassName(DEFAULT_WRITER, RedisCacheWriter.class.getClassLoader()),
+                    ASYNC_WRITES_FIELD)
+            != null;
 
     /** How a writer empties a cache. */
     enum ClearStrategy {
@@ -48,7 +55,7 @@ record WriterParts(
         }
         RedisConnectionFactory factory = readField(writer, "connectionFactory", RedisConnectionFactory.class);
         CacheStatisticsCollector statistics = readField(writer, "statistics", CacheStatisticsCollector.class);
-        if (ReflectionUtils.findField(writer.getClass(), ASYNC_WRITES_FIELD) == null) {
+        if (!IS_ASYNC_BY_DEFAULT) {
             return new WriterParts(factory, statistics, writer, clearStrategy(writer));
         }
         try {
@@ -76,7 +83,7 @@ record WriterParts(
     }
 
     static boolean isCustom(RedisCacheWriter writer) {
-        return !writer.getClass().getName().equals("org.springframework.data.redis.cache.DefaultRedisCacheWriter");
+        return !writer.getClass().getName().equals(DEFAULT_WRITER);
     }
 
     private static WriterParts ofCustom(RedisCacheWriter writer) {

@@ -395,6 +395,20 @@ class OwnManagersIT {
                 });
     }
 
+    /** Spring Boot 4 would write in the background. */
+    @Test
+    void withSessionPropagationAWriteHasRunWhenItReturns() {
+        shop(factory -> RedisCacheManager.builder(factory).build(), "lockstep.session.propagation=cookie")
+                .run(shop -> {
+                    Cache cache = Shop.cache(shop, "prices");
+                    cache.putIfAbsent(1, 10);
+                    assertThat(redis.primary().command("EXISTS", "prices::1")).isEqualTo(1L);
+                    redis.primary().command("CLIENT", "PAUSE", "200", "WRITE");
+                    cache.evict(1);
+                    assertThat(redis.primary().command("EXISTS", "prices::1")).isEqualTo(0L);
+                });
+    }
+
     @Test
     void anEvictionWithoutATransactionOutlastsAnOutage() {
         shop(OwnManagersIT::renaming, NEVER_OLDER).run(shop -> {
