@@ -17,6 +17,7 @@ import dev.lockstep.spring.internal.ExtendedManagers;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -138,12 +139,26 @@ final class DatabaseCaches
                             + (settings.rollout() ? ", rollout" : "")
                             + (group.fillsOnPut() ? ", fill-on-put" : "")
                             + (settings.strict() ? ", strict" : "")
+                            + describeMatches(pattern)
                             + (patternsWithoutCacheable.contains(pattern) ? " (no @Cacheable names it)" : ""));
             if (group.followedMethods != null) {
                 group.followedMethods.describe().forEach((method, text) -> caches.put(pattern + " in " + method, text));
             }
         });
         return caches;
+    }
+
+    /** The annotated names that a pattern with a wildcard covers. */
+    private String describeMatches(String pattern) {
+        if (!CacheNames.hasWildcard(pattern)) {
+            return "";
+        }
+        CacheNames names = names();
+        List<String> matches = managers.operations().keySet().stream()
+                .filter(name -> pattern.equals(names.match(name, true)))
+                .sorted()
+                .toList();
+        return matches.isEmpty() ? "" : ", covers " + matches;
     }
 
     @Override
@@ -258,9 +273,7 @@ final class DatabaseCaches
 
     /** Visits the caches whose database is reachable. Call it only after all singletons are created. */
     void forEach(Consumer<ReadThrough<?, ?>> visitor) {
-        groups.values().stream()
-                .filter(DatabaseCaches::tryOpen)
-                .forEach(group -> visitor.accept(group.opener.get().readThrough()));
+        openAll().forEach(group -> visitor.accept(group.opener.get().readThrough()));
     }
 
     /** Opens all caches. This runs after all singletons are created, so that database migrations have finished. */
@@ -304,12 +317,15 @@ final class DatabaseCaches
         return unmatched;
     }
 
-    /** Opens all caches, and reports their configuration errors together. */
-    private void openAll() {
+    /** Opens all caches, and reports their configuration errors together. Returns those whose database is reachable. */
+    private List<CacheGroup> openAll() {
+        List<CacheGroup> opened = new ArrayList<>();
         List<IllegalStateException> failures = new ArrayList<>();
         for (CacheGroup group : groups.values()) {
             try {
-                tryOpen(group);
+                if (tryOpen(group)) {
+                    opened.add(group);
+                }
             } catch (IllegalStateException e) {
                 failures.add(e);
             }
@@ -317,13 +333,18 @@ final class DatabaseCaches
         if (!failures.isEmpty()) {
             throw failures.size() == 1
                     ? failures.get(0)
-                    : new IllegalStateException(
-                            failures.stream()
-                                    .map(Throwable::getMessage)
-                                    .distinct()
-                                    .collect(Collectors.joining("\n")),
-                            failures.get(0));
+                    : new IllegalStateException(mergeMessages(failures), failures.get(0));
         }
+        return opened;
+    }
+
+    /** Their indented lines are SQL. Each statement comes once and at the end, so that all can be pasted together. */
+    private static String mergeMessages(List<IllegalStateException> failures) {
+        return failures.stream()
+                .flatMap(failure -> String.valueOf(failure.getMessage()).lines())
+                .distinct()
+                .sorted(Comparator.comparing(line -> line.startsWith(" ")))
+                .collect(Collectors.joining("\n", "", "\n"));
     }
 
     private static boolean tryOpen(CacheGroup group) {

@@ -2,6 +2,8 @@ package dev.lockstep.spring.database;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
@@ -71,6 +73,23 @@ class FollowedCacheIT {
                     .contains("bound 600000 ms", "this process follows")
                     .doesNotContain("annotation");
             Released.hasMeters("follow-meters", shop);
+        }
+    }
+
+    @Tag("full")
+    @Test
+    void oneFailedStartPrintsTheSqlForAllCaches() {
+        assumeThat(Shop.ON_MYSQL).as("only PostgreSQL has publications").isFalse();
+        TestDatabase.runAt(database, "create table currency (id int)");
+        String second = "lockstep.cache.[pri*].follow=product(id), currency(*)";
+        Throwable failure = catchThrowable(() -> start("product(id)", second).close());
+
+        TestDatabase.runAt(
+                database,
+                failure.getMessage().lines().filter(line -> line.endsWith(";")).toArray(String[]::new));
+
+        try (ConfigurableApplicationContext shop = Shop.start(redis, database, Shop.class, second)) {
+            assertThat(shop.getBean(DatabaseCaches.class).caches().get("pri*")).contains("covers [prices]");
         }
     }
 

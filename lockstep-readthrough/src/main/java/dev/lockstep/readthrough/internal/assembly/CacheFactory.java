@@ -100,7 +100,7 @@ public final class CacheFactory {
                 .repairing(neverOlder ? RepairPolicy.IGNORE : RepairPolicy.INVALIDATE);
         // The Redis commands of readers. The last argument turns off the check of replication IDs, which only the gate
         // needs.
-        RedisEntries entries = new RedisEntries(name, view.within(READ_TIMEOUT), !neverOlder);
+        RedisEntries entries = new RedisEntries("the cache " + name, view.within(READ_TIMEOUT), !neverOlder);
         CacheConfig.FollowSpec followSpec = spec.followSpec();
         // Values are valid only while a generation token exists in Redis. If the cache follows the change log, the
         // token expires within the staleness bound, unless a follower extends it.
@@ -150,7 +150,7 @@ public final class CacheFactory {
                 });
         Invalidator invalidator = null;
         if (writerTransactions != null) {
-            RedisEntries writerEntries = new RedisEntries(name, view.within(WRITE_TIMEOUT), false);
+            RedisEntries writerEntries = new RedisEntries("the cache " + name, view.within(WRITE_TIMEOUT), false);
             invalidator = new Invalidator(
                     writerTransactions,
                     keyspace,

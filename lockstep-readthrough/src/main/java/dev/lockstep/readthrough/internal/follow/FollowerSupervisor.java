@@ -75,7 +75,7 @@ public final class FollowerSupervisor {
                 .repairing(RepairPolicy.IGNORE)
                 .within(redisTimeout);
         // False: replies keep their real replication IDs.
-        entries = new RedisEntries("follower", view, false);
+        entries = new RedisEntries("the log follower", view, false);
         FollowerScripts scripts = new FollowerScripts(view, entries::reportIfPersistent);
         nanoClock = timeAndRandom.nanoClock();
         dependencies = new Follower.Dependencies(

@@ -71,7 +71,7 @@ public final class RedisEntries {
 
     private static final Set<String> PERSISTENT_ERROR_CODES = Set.of("NOPERM", "OOM", "MISCONF", "NOREPLICAS");
 
-    private final String cacheName;
+    private final String owner;
     private final Set<String> loggedErrorCodes = ConcurrentHashMap.newKeySet();
     private final AtomicReference<@Nullable String> lastPersistentError = new AtomicReference<>();
     /**
@@ -87,12 +87,12 @@ public final class RedisEntries {
     /**
      * Creates the commands for one cache.
      *
-     * @param cacheName for log messages
+     * @param owner for log messages, such as "the cache prices"
      * @param ignoreReplicationId whether all replies get the same constant ID, for soon-equal (eventually consistent) caches, which do not
      *     check for failovers
      */
-    public RedisEntries(String cacheName, View<?, ?> view, boolean ignoreReplicationId) {
-        this.cacheName = cacheName;
+    public RedisEntries(String owner, View<?, ?> view, boolean ignoreReplicationId) {
+        this.owner = owner;
         witness = Witness.over(view.codec(CODEC));
         this.ignoreReplicationId = ignoreReplicationId;
     }
@@ -305,8 +305,8 @@ public final class RedisEntries {
         lastPersistentError.set(error);
         if (loggedErrorCodes.add(errorCode)) {
             log.warn(
-                    "Redis refuses what the cache {} beside a database needs, so its values are loaded: {}{}",
-                    cacheName,
+                    "Redis refuses a command of {}, so more reads go to the database: {}{}",
+                    owner,
                     error,
                     errorCode.equals("NOPERM") ? ". The user needs +get +set +del +eval" : "");
         }
