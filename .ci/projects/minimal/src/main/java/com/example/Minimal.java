@@ -6,6 +6,7 @@ import org.springframework.cache.Cache;
 import org.springframework.cache.annotation.EnableCaching;
 import org.springframework.data.redis.cache.RedisCacheManager;
 
+/** Writes one cache entry, and prints it. */
 @SpringBootApplication
 @EnableCaching
 public class Minimal {

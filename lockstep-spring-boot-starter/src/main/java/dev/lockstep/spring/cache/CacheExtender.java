@@ -32,6 +32,9 @@ final class CacheExtender {
      */
     final boolean isAutoConfigured;
 
+    /** Whether all caches of the application's own manager are extended, since users would otherwise miss their own writes. */
+final boolean needsSynchronousWrites;
+
     /** Whether the manager overrides {@code getCache}, for example to append a tenant. */
     final boolean hasComputedNames;
 
@@ -48,6 +51,7 @@ final class CacheExtender {
         this.isAutoConfigured = isAutoConfigured;
         this.features = features;
         context = features.contextOf(accessor.writer());
+needsSynchronousWrites = !isAutoConfigured && WriterParts.replicaReadsOvertakeWrites(accessor.writer());
         hasComputedNames = ClassUtils.getMethod(accessor.manager().getClass(), "getCache", String.class)
                         .getDeclaringClass()
                 != AbstractCacheManager.class;
@@ -56,8 +60,7 @@ final class CacheExtender {
     /** Whether the cache of this name should be extended. */
     boolean covers(String name) {
         // The second argument of match() says whether to ignore a suffix such as #30m.
-        return isAutoConfigured
-                || features.extendsAllCaches
+        return isAutoConfigured || needsSynchronousWrites || features.properties.caching().allManagers()
                 || features.databaseNames.match(name, /* ignoreOptions= */ true) != null
                 || features.nearNames.match(name, /* ignoreOptions= */ true) != null;
     }

@@ -2,7 +2,6 @@ package dev.lockstep.spring.cache;
 
 import dev.lockstep.client.View;
 import dev.lockstep.spring.LockstepConnectionFactory;
-import dev.lockstep.spring.LockstepProperties;
 import dev.lockstep.spring.internal.CacheDefinition;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.DatabaseCacheFactory;
@@ -52,9 +51,6 @@ final class CacheFeatures implements AutoCloseable {
     /** The names and patterns of database caches, which are kept consistent with a database. */
     final CacheNames databaseNames;
 
-    /** Whether the application's own managers also get Lockstep's caches where no property names one. */
-    final boolean extendsAllCaches;
-
     private final @Nullable DatabaseCacheFactory databaseCaches;
 
     /** How long a read waits for Redis before it counts as a miss; null if calls fail in an outage instead. */
@@ -66,25 +62,19 @@ final class CacheFeatures implements AutoCloseable {
     private final Map<String, String> caveats = new ConcurrentHashMap<>();
 
     CacheFeatures(
-            LockstepCacheProperties properties,
-            LockstepProperties client,
-            @Nullable DatabaseCacheFactory databaseCaches) {
+            LockstepCacheProperties properties, Duration callTimeout, @Nullable DatabaseCacheFactory databaseCaches) {
         this.properties = properties;
         this.databaseCaches = databaseCaches;
         nearNames = new CacheNames(properties.nearCache().keySet());
         databaseNames = databaseCaches == null ? new CacheNames(List.of()) : databaseCaches.names();
         readTimeout = properties.caching().onFailure() == LockstepCacheProperties.OnFailure.FAIL
                 ? null
-                : Collections.min(List.of(properties.caching().timeout(), client.timeout()));
-        // An asynchronous write can end after the response's headers, so the user's token would miss it.
-        extendsAllCaches = properties.caching().allManagers()
-                || (client.session().propagation() != LockstepProperties.Propagation.NONE
-                        && WriterParts.IS_ASYNC_BY_DEFAULT);
+                : Collections.min(List.of(properties.caching().timeout(), callTimeout));
     }
 
     /** Whether any property applies to the managers that the application creates. */
     boolean appliesToCustomManagers() {
-        return extendsAllCaches
+        return properties.caching().allManagers()
                 || !nearNames.patterns().isEmpty()
                 || !databaseNames.patterns().isEmpty();
     }

@@ -71,7 +71,7 @@ final class CacheManagerPostProcessor
                     null,
                     new CacheFeatures(
                             beans.getBean(LockstepCacheProperties.class),
-                            beans.getBean(LockstepProperties.class),
+                            beans.getBean(LockstepProperties.class).timeout(),
                             beans.getBeanProvider(DatabaseCacheFactory.class).getIfAvailable()));
         }
         return Objects.requireNonNull(features.get());
@@ -125,16 +125,18 @@ final class CacheManagerPostProcessor
     }
 
     private void extendWithin(Object bean, String name) {
-        if (!features().properties.caching().enabled() || !features().appliesToCustomManagers()) {
+        if (!features().properties.caching().enabled()) {
             return;
         }
         List<RedisCacheManager> managers = managersWithin(bean);
         for (int i = 0; i < managers.size(); i++) {
             String managerName = i == 0 ? name : name + "[" + i + "]";
             try {
-                extenders.computeIfAbsent(managers.get(i), manager -> {
+                CacheManagerAccessor accessor = new CacheManagerAccessor(managers.get(i));
+if (!features().appliesToCustomManagers() && !WriterParts.replicaReadsOvertakeWrites(accessor.writer())) { continue; }
+extenders.computeIfAbsent(managers.get(i), manager -> {
                     CacheExtender extender =
-                            new CacheExtender(managerName, new CacheManagerAccessor(manager), false, features());
+                            new CacheExtender(managerName, accessor, false, features());
                     ExtendingCacheMap.install(extender.accessor, extender);
                     return extender;
                 });
@@ -208,6 +210,11 @@ final class CacheManagerPostProcessor
         }
         return all;
     }
+
+    /** Does not create lazy managers. */
+boolean anyNeedsSynchronousWrites() {
+return List.copyOf(extenders.values()).stream().anyMatch(extender -> extender.needsSynchronousWrites);
+}
 
     /** Why some Redis cache managers were not extended. */
     Collection<String> extensionFailures() {

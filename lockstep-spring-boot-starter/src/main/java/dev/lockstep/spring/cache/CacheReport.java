@@ -52,7 +52,7 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
                                 + (isNearCacheUsed(pattern) ? "" : " (not read so far, and no @Cacheable names it)"));
             }
         });
-        if (managers.features().extendsAllCaches
+        if ((properties.caching().allManagers() || managers.anyNeedsSynchronousWrites())
                 && properties.caching().onFailure() == LockstepCacheProperties.OnFailure.LOAD
                 && managers.inactiveReason() == null) {
             caches.merge("*", "loads its values while Redis is down", (near, outage) -> near + ", " + outage);

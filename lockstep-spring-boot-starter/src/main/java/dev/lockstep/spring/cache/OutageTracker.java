@@ -243,18 +243,20 @@ final class OutageTracker implements AutoCloseable {
         }
     }
 
-    /** Marks the key dirty if the failure indicates an outage and outages are tolerated; otherwise rethrows it. */
-    void onWriteFailed(CacheScope scope, byte[] key, RuntimeException failure) {
-        if (readTimeout == null || !isOutage(failure)) {
-            throw failure;
-        }
-        Outage outage = getOrStartOutage(key, failure);
-        while (!outage.markDirty(scope, key) && !closed) {
-            outage = getOrStartOutage(key, failure);
-        }
-    }
+    /** Marks the key dirty if the failure is temporary and outages are tolerated; otherwise rethrows it. */
+void onWriteFailed(CacheScope scope, byte[] key, RuntimeException failure) {
+if (readTimeout == null || !isTemporary(failure)) { throw failure; }
+Outage outage;
+do {
+// A primary that only refuses writes goes on serving the keys that are not dirty.
+outage = isOutage(failure) ? getOrStartOutage(key, failure) : getOrStartOutage(key);
+} while (!outage.markDirty(scope, key) && !closed);
+if (!isOutage(failure) && outage.recordRefusal()) {
+log.warn("Caches store nothing and postpone their evictions, since {} refuses writes: {}", describe(shardOf(key)), NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
+}
+}
 
-    /** As {@link #write}, for a value that was loaded: the caller waits no longer than for a read. */
+/** As {@link #write}, for a value that was loaded: the caller waits no longer than for a read. */
     void fill(CacheScope scope, byte[] key, Runnable change) {
         write(scope, key, () -> runWithReadTimeout(change));
     }
@@ -328,7 +330,7 @@ final class OutageTracker implements AutoCloseable {
                 scope.cache().removeAll(scope);
                 return;
             } catch (RuntimeException e) {
-                if (readTimeout == null || !isOutage(e)) {
+                if (readTimeout == null || !isTemporary(e)) {
                     throw e;
                 }
                 log.warn(
@@ -386,7 +388,7 @@ final class OutageTracker implements AutoCloseable {
         try {
             outage.repair(outageStarts::incrementAndGet);
         } catch (RuntimeException e) {
-            if (isOutage(e) || closed || !factory.isRunning()) { // a stopped application may be started again
+            if (isTemporary(e) || closed || !factory.isRunning()) { // a stopped application may be started again
                 scheduleRepair(shard, outage);
                 return;
             }
@@ -427,6 +429,12 @@ final class OutageTracker implements AutoCloseable {
         }
         return false;
     }
+
+    /** Includes a primary that refuses all writes, as it does after a failover until {@code min-replicas-to-write} have connected. */
+private static boolean isTemporary(Throwable failure) {
+String reply = String.valueOf(NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
+return isOutage(failure) || reply.startsWith("NOREPLICAS ") || reply.startsWith("MISCONF ");
+}
 
     /** Whether no server answered, as opposed to an error reply. */
     static boolean isOutage(Throwable failure) {

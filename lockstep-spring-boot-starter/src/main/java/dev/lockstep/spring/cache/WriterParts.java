@@ -1,5 +1,6 @@
 package dev.lockstep.spring.cache;
 
+import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.internal.Delegates;
 import java.lang.reflect.Constructor;
 import java.lang.reflect.Field;
@@ -14,7 +15,6 @@ import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.core.RedisAccessor;
 import org.springframework.data.redis.core.RedisTemplate;
-import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
@@ -31,12 +31,6 @@ record WriterParts(
      * reflection, because the writer has no getters, and this module is compiled against an older Spring Data. */
 
     private static final String ASYNC_WRITES_FIELD = "asynchronousWrites";
-    private static final String DEFAULT_WRITER = "org.springframework.data.redis.cache.DefaultRedisCacheWriter";
-
-    static final boolean IS_ASYNC_BY_DEFAULT = ReflectionUtils.findField(
-                    ClassUtils.resolveClassName(DEFAULT_WRITER, RedisCacheWriter.class.getClassLoader()),
-                    ASYNC_WRITES_FIELD)
-            != null;
 
     /** How a writer empties a cache. */
     enum ClearStrategy {
@@ -55,7 +49,7 @@ record WriterParts(
         }
         RedisConnectionFactory factory = readField(writer, "connectionFactory", RedisConnectionFactory.class);
         CacheStatisticsCollector statistics = readField(writer, "statistics", CacheStatisticsCollector.class);
-        if (!IS_ASYNC_BY_DEFAULT) {
+        if (ReflectionUtils.findField(writer.getClass(), ASYNC_WRITES_FIELD) == null) {
             return new WriterParts(factory, statistics, writer, clearStrategy(writer));
         }
         try {
@@ -82,8 +76,15 @@ record WriterParts(
         }
     }
 
+    /** Whether a replica could answer a read while an earlier write of this writer still waits for the primary. */
+static boolean replicaReadsOvertakeWrites(RedisCacheWriter writer) {
+DirectFieldAccessor fields = new DirectFieldAccessor(writer);
+return !isCustom(writer) && fields.isReadableProperty(ASYNC_WRITES_FIELD) && Boolean.TRUE.equals(fields.getPropertyValue(ASYNC_WRITES_FIELD))
+&& readField(writer, "connectionFactory", RedisConnectionFactory.class) instanceof LockstepConnectionFactory factory && factory.readsFromReplicas();
+}
+
     static boolean isCustom(RedisCacheWriter writer) {
-        return !writer.getClass().getName().equals(DEFAULT_WRITER);
+        return !writer.getClass().getName().equals("org.springframework.data.redis.cache.DefaultRedisCacheWriter");
     }
 
     private static WriterParts ofCustom(RedisCacheWriter writer) {

@@ -397,8 +397,8 @@ class OwnManagersIT {
 
     /** Spring Boot 4 would write in the background. */
     @Test
-    void withSessionPropagationAWriteHasRunWhenItReturns() {
-        shop(factory -> RedisCacheManager.builder(factory).build(), "lockstep.session.propagation=cookie")
+    void withReplicaReadsAWriteHasRunWhenItReturns() {
+        shop(factory -> RedisCacheManager.builder(factory).build(), "lockstep.view=session")
                 .run(shop -> {
                     Cache cache = Shop.cache(shop, "prices");
                     cache.putIfAbsent(1, 10);
@@ -408,6 +408,25 @@ class OwnManagersIT {
                     assertThat(redis.primary().command("EXISTS", "prices::1")).isEqualTo(0L);
                 });
     }
+
+    @Test
+void anEvictionThatThePrimaryRefusesIsRepeated() {
+shop(factory -> RedisCacheManager.builder(factory).build(), "lockstep.caching.all-managers=true").run(shop -> {
+Cache cache = Shop.cache(shop, "prices");
+cache.put(1, 10);
+cache.put(2, 20);
+redis.primary().command("CONFIG", "SET", "min-replicas-to-write", "9");
+
+cache.evict(1);
+await().until(() -> String.valueOf(redis.primary().command("INFO", "errorstats")).matches("(?s).*NOREPLICAS:count=([3-9]|\\d\\d).*"));
+assertThat(cache.get(1)).isNull();
+assertThat(cache.get(2, Integer.class)).isEqualTo(20);
+assertThat(cache.get(3, () -> 30)).isEqualTo(30);
+
+redis.primary().command("CONFIG", "SET", "min-replicas-to-write", "0");
+await().untilAsserted(() -> assertThat(redis.primary().command("KEYS", "prices::*")).isEqualTo(List.of("prices::2")));
+});
+}
 
     @Test
     void anEvictionWithoutATransactionOutlastsAnOutage() {
