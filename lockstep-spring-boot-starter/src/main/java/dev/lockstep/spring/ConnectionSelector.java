@@ -4,9 +4,13 @@ import dev.lockstep.client.Exclusive;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.api.StatefulRedisConnection;
+import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.codec.ByteArrayCodec;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -39,6 +43,7 @@ final class ConnectionSelector {
     private final TransactionLimit transactionLimit;
 
     private final BooleanSupplier isCluster;
+    private final Duration noReplicasWait;
     private final AtomicBoolean holdsPermit = new AtomicBoolean();
     private final StatefulRedisConnection<byte[], byte[]> sharedProxy = newRoutingProxy(/* mayBlock= */ false);
     private final StatefulRedisConnection<byte[], byte[]> dedicatedProxy = newRoutingProxy(/* mayBlock= */ true);
@@ -80,7 +85,9 @@ final class ConnectionSelector {
             ViewConnections connections,
             boolean mustShare,
             TransactionLimit transactionLimit,
-            BooleanSupplier isCluster) {
+            BooleanSupplier isCluster,
+            Duration noReplicasWait) {
+        this.noReplicasWait = noReplicasWait;
         this.transactionLimit = transactionLimit;
         this.isCluster = isCluster;
         this.mustShare = mustShare;
@@ -310,7 +317,7 @@ final class ConnectionSelector {
             case "async" -> {
                 return target != null
                         ? target.async()
-                        : nonExclusiveConnection(mayBlock).async();
+                        : withRetries(nonExclusiveConnection(mayBlock).async(), mayBlock);
             }
             case "sync" -> {
                 return target != null
@@ -347,5 +354,13 @@ final class ConnectionSelector {
             blockingConnection = connections.openBlockingConnection();
         }
         return blockingConnection;
+    }
+
+    private Object withRetries(RedisAsyncCommands<byte[], byte[]> commands, boolean mayBlock) {
+        if (noReplicasWait.isZero() || mayBlock || pipeline != null || nativeApiExposed) {
+            return commands;
+        }
+        Duration maxWait = Collections.min(List.of(noReplicasWait, connections.timeout()));
+        return InterfaceProxy.of(RedisAsyncCommands.class, new NoReplicasRetry(commands, maxWait));
     }
 }

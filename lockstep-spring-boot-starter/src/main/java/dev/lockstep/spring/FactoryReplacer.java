@@ -4,6 +4,7 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.LockstepListener;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Promise;
+import java.time.Duration;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
@@ -120,8 +121,12 @@ final class FactoryReplacer
         builder.listener(keyEventSetting);
         beans.getBeanProvider(LockstepListener.class).orderedStream().forEach(builder::listener);
         customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
+        Duration noReplicasWait = name.equals(RedissonConfiguration.BEAN)
+                ? RedissonConfiguration.callTimeout(beans, /* failoverTimeout= */ Duration.ZERO)
+                : Duration.ZERO;
         // Connect in the background, so that the application starts even if Redis is down.
-        return new LockstepConnectionFactory(builder.connectLater(), deployment, views, keyEventSetting, original);
+        return new LockstepConnectionFactory(
+                builder.connectLater(), deployment, views, keyEventSetting, original, noReplicasWait);
     }
 
     /** Spring closes only the original bean, so this closes its replacement. */

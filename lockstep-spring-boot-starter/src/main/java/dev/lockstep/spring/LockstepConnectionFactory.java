@@ -63,6 +63,8 @@ public class LockstepConnectionFactory extends FactorySettings {
 
     private final Provider byteArrayProvider;
     private final TransactionLimit transactionLimit;
+    /** How long a write is repeated while the primary has too few replicas. */
+    private final Duration noReplicasWait;
     /** Recognizes this deployment's replication positions in a request's read-your-writes token. */
     private final TokenPartMatcher tokenMatcher;
 
@@ -81,8 +83,10 @@ public class LockstepConnectionFactory extends FactorySettings {
             Deployment deployment,
             ViewFactory views,
             KeyEventSetting keyEventSetting,
-            LettuceConnectionFactory original) {
+            LettuceConnectionFactory original,
+            Duration noReplicasWait) {
         super(original);
+        this.noReplicasWait = noReplicasWait;
         this.lockstep = lockstep;
         this.deployment = deployment;
         this.original = original;
@@ -236,7 +240,11 @@ public class LockstepConnectionFactory extends FactorySettings {
             int database) {
         return new LockstepConnection(
                 new ConnectionSelector(
-                        connections(), original.getShareNativeConnection(), transactionLimit, lockstep::isCluster),
+                        connections(),
+                        original.getShareNativeConnection(),
+                        transactionLimit,
+                        lockstep::isCluster,
+                        noReplicasWait),
                 provider,
                 timeoutMillis,
                 database,

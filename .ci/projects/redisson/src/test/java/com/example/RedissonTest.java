@@ -17,6 +17,7 @@ import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterAll;
@@ -89,6 +90,22 @@ class RedissonTest {
             assertThat(application.getBean(RedisConnectionFactory.class)).isInstanceOf(RedissonConnectionFactory.class);
             assertThat(log).contains(PROPERTY).doesNotContain("client-type");
         });
+    }
+
+    @Test
+    void aWriteOutlastsALackOfReplicasAsWithRedisson() {
+        for (ApplicationContextRunner runner : List.of(unchanged, replaced)) {
+            runner.run(application -> {
+                StringRedisTemplate template = application.getBean(StringRedisTemplate.class);
+                template.delete("orders");
+                server.primary().command("CONFIG", "RESETSTAT");
+                server.primary().command("CONFIG", "SET", "min-replicas-to-write", "9");
+                var count = CompletableFuture.supplyAsync(() -> template.opsForValue().increment("orders"));
+                await().until(() -> String.valueOf(server.primary().command("INFO", "errorstats")).contains("NOREPLICAS"));
+                server.primary().command("CONFIG", "SET", "min-replicas-to-write", "0");
+                assertThat(count.get()).isEqualTo(1);
+            });
+        }
     }
 
     @Test

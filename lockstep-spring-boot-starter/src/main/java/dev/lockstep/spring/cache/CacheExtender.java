@@ -33,7 +33,7 @@ final class CacheExtender {
     final boolean isAutoConfigured;
 
     /** Whether all caches of the application's own manager are extended, since users would otherwise miss their own writes. */
-final boolean needsSynchronousWrites;
+    final boolean needsSynchronousWrites;
 
     /** Whether the manager overrides {@code getCache}, for example to append a tenant. */
     final boolean hasComputedNames;
@@ -51,7 +51,7 @@ final boolean needsSynchronousWrites;
         this.isAutoConfigured = isAutoConfigured;
         this.features = features;
         context = features.contextOf(accessor.writer());
-needsSynchronousWrites = !isAutoConfigured && WriterParts.replicaReadsOvertakeWrites(accessor.writer());
+        needsSynchronousWrites = !isAutoConfigured && WriterParts.replicaReadsOvertakeWrites(accessor.writer());
         hasComputedNames = ClassUtils.getMethod(accessor.manager().getClass(), "getCache", String.class)
                         .getDeclaringClass()
                 != AbstractCacheManager.class;
@@ -60,7 +60,9 @@ needsSynchronousWrites = !isAutoConfigured && WriterParts.replicaReadsOvertakeWr
     /** Whether the cache of this name should be extended. */
     boolean covers(String name) {
         // The second argument of match() says whether to ignore a suffix such as #30m.
-        return isAutoConfigured || needsSynchronousWrites || features.properties.caching().allManagers()
+        return isAutoConfigured
+                || needsSynchronousWrites
+                || features.properties.caching().allManagers()
                 || features.databaseNames.match(name, /* ignoreOptions= */ true) != null
                 || features.nearNames.match(name, /* ignoreOptions= */ true) != null;
     }

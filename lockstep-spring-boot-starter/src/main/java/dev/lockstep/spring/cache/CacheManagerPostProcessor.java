@@ -133,10 +133,12 @@ final class CacheManagerPostProcessor
             String managerName = i == 0 ? name : name + "[" + i + "]";
             try {
                 CacheManagerAccessor accessor = new CacheManagerAccessor(managers.get(i));
-if (!features().appliesToCustomManagers() && !WriterParts.replicaReadsOvertakeWrites(accessor.writer())) { continue; }
-extenders.computeIfAbsent(managers.get(i), manager -> {
-                    CacheExtender extender =
-                            new CacheExtender(managerName, accessor, false, features());
+                if (!features().appliesToCustomManagers()
+                        && !WriterParts.replicaReadsOvertakeWrites(accessor.writer())) {
+                    continue;
+                }
+                extenders.computeIfAbsent(managers.get(i), manager -> {
+                    CacheExtender extender = new CacheExtender(managerName, accessor, false, features());
                     ExtendingCacheMap.install(extender.accessor, extender);
                     return extender;
                 });
@@ -212,9 +214,9 @@ extenders.computeIfAbsent(managers.get(i), manager -> {
     }
 
     /** Does not create lazy managers. */
-boolean anyNeedsSynchronousWrites() {
-return List.copyOf(extenders.values()).stream().anyMatch(extender -> extender.needsSynchronousWrites);
-}
+    boolean anyNeedsSynchronousWrites() {
+        return List.copyOf(extenders.values()).stream().anyMatch(extender -> extender.needsSynchronousWrites);
+    }
 
     /** Why some Redis cache managers were not extended. */
     Collection<String> extensionFailures() {

@@ -65,7 +65,7 @@ final class Outage {
     private final AtomicInteger readFailures = new AtomicInteger();
     private final AtomicInteger skippedReads = new AtomicInteger();
     private final AtomicBoolean callFailed = new AtomicBoolean();
-private final AtomicBoolean writeRefused = new AtomicBoolean();
+    private final AtomicBoolean writeRefused = new AtomicBoolean();
 
     /**
      * Starts an outage.
@@ -88,10 +88,13 @@ private final AtomicBoolean writeRefused = new AtomicBoolean();
 
     /** Records a failed call, and returns whether it is the first of this outage. */
     boolean recordFailedCall() {
-        return !callFailed.getAndSet(true); }
+        return !callFailed.getAndSet(true);
+    }
 
-/** Returns whether this is the first write that the primary has refused. */
-boolean recordRefusal() { return !writeRefused.getAndSet(true); }
+    /** Returns whether this is the first write that the primary has refused. */
+    boolean recordRefusal() {
+        return !writeRefused.getAndSet(true);
+    }
 
     void onReadFailed() {
         readFailures.incrementAndGet();

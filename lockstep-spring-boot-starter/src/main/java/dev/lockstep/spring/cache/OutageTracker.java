@@ -244,19 +244,24 @@ final class OutageTracker implements AutoCloseable {
     }
 
     /** Marks the key dirty if the failure is temporary and outages are tolerated; otherwise rethrows it. */
-void onWriteFailed(CacheScope scope, byte[] key, RuntimeException failure) {
-if (readTimeout == null || !isTemporary(failure)) { throw failure; }
-Outage outage;
-do {
-// A primary that only refuses writes goes on serving the keys that are not dirty.
-outage = isOutage(failure) ? getOrStartOutage(key, failure) : getOrStartOutage(key);
-} while (!outage.markDirty(scope, key) && !closed);
-if (!isOutage(failure) && outage.recordRefusal()) {
-log.warn("Caches store nothing and postpone their evictions, since {} refuses writes: {}", describe(shardOf(key)), NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
-}
-}
+    void onWriteFailed(CacheScope scope, byte[] key, RuntimeException failure) {
+        if (readTimeout == null || !isTemporary(failure)) {
+            throw failure;
+        }
+        Outage outage;
+        do {
+            // A primary that only refuses writes goes on serving the keys that are not dirty.
+            outage = isOutage(failure) ? getOrStartOutage(key, failure) : getOrStartOutage(key);
+        } while (!outage.markDirty(scope, key) && !closed);
+        if (!isOutage(failure) && outage.recordRefusal()) {
+            log.warn(
+                    "Caches store nothing and postpone their evictions, since {} refuses writes: {}",
+                    describe(shardOf(key)),
+                    NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
+        }
+    }
 
-/** As {@link #write}, for a value that was loaded: the caller waits no longer than for a read. */
+    /** As {@link #write}, for a value that was loaded: the caller waits no longer than for a read. */
     void fill(CacheScope scope, byte[] key, Runnable change) {
         write(scope, key, () -> runWithReadTimeout(change));
     }
@@ -431,10 +436,11 @@ log.warn("Caches store nothing and postpone their evictions, since {} refuses wr
     }
 
     /** Includes a primary that refuses all writes, as it does after a failover until {@code min-replicas-to-write} have connected. */
-private static boolean isTemporary(Throwable failure) {
-String reply = String.valueOf(NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
-return isOutage(failure) || reply.startsWith("NOREPLICAS ") || reply.startsWith("MISCONF ");
-}
+    private static boolean isTemporary(Throwable failure) {
+        String reply = String.valueOf(
+                NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
+        return isOutage(failure) || reply.startsWith("NOREPLICAS ") || reply.startsWith("MISCONF ");
+    }
 
     /** Whether no server answered, as opposed to an error reply. */
     static boolean isOutage(Throwable failure) {

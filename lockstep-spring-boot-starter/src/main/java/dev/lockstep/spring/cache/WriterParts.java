@@ -77,11 +77,15 @@ record WriterParts(
     }
 
     /** Whether a replica could answer a read while an earlier write of this writer still waits for the primary. */
-static boolean replicaReadsOvertakeWrites(RedisCacheWriter writer) {
-DirectFieldAccessor fields = new DirectFieldAccessor(writer);
-return !isCustom(writer) && fields.isReadableProperty(ASYNC_WRITES_FIELD) && Boolean.TRUE.equals(fields.getPropertyValue(ASYNC_WRITES_FIELD))
-&& readField(writer, "connectionFactory", RedisConnectionFactory.class) instanceof LockstepConnectionFactory factory && factory.readsFromReplicas();
-}
+    static boolean replicaReadsOvertakeWrites(RedisCacheWriter writer) {
+        DirectFieldAccessor fields = new DirectFieldAccessor(writer);
+        return !isCustom(writer)
+                && fields.isReadableProperty(ASYNC_WRITES_FIELD)
+                && Boolean.TRUE.equals(fields.getPropertyValue(ASYNC_WRITES_FIELD))
+                && readField(writer, "connectionFactory", RedisConnectionFactory.class)
+                        instanceof LockstepConnectionFactory factory
+                && factory.readsFromReplicas();
+    }
 
     static boolean isCustom(RedisCacheWriter writer) {
         return !writer.getClass().getName().equals("org.springframework.data.redis.cache.DefaultRedisCacheWriter");

@@ -410,23 +410,26 @@ class OwnManagersIT {
     }
 
     @Test
-void anEvictionThatThePrimaryRefusesIsRepeated() {
-shop(factory -> RedisCacheManager.builder(factory).build(), "lockstep.caching.all-managers=true").run(shop -> {
-Cache cache = Shop.cache(shop, "prices");
-cache.put(1, 10);
-cache.put(2, 20);
-redis.primary().command("CONFIG", "SET", "min-replicas-to-write", "9");
+    void anEvictionThatThePrimaryRefusesIsRepeated() {
+        shop(factory -> RedisCacheManager.builder(factory).build(), "lockstep.caching.all-managers=true")
+                .run(shop -> {
+                    Cache cache = Shop.cache(shop, "prices");
+                    cache.put(1, 10);
+                    cache.put(2, 20);
+                    redis.primary().command("CONFIG", "SET", "min-replicas-to-write", "9");
 
-cache.evict(1);
-await().until(() -> String.valueOf(redis.primary().command("INFO", "errorstats")).matches("(?s).*NOREPLICAS:count=([3-9]|\\d\\d).*"));
-assertThat(cache.get(1)).isNull();
-assertThat(cache.get(2, Integer.class)).isEqualTo(20);
-assertThat(cache.get(3, () -> 30)).isEqualTo(30);
+                    cache.evict(1);
+                    await().until(() -> String.valueOf(redis.primary().command("INFO", "errorstats"))
+                            .matches("(?s).*NOREPLICAS:count=([3-9]|\\d\\d).*"));
+                    assertThat(cache.get(1)).isNull();
+                    assertThat(cache.get(2, Integer.class)).isEqualTo(20);
+                    assertThat(cache.get(3, () -> 30)).isEqualTo(30);
 
-redis.primary().command("CONFIG", "SET", "min-replicas-to-write", "0");
-await().untilAsserted(() -> assertThat(redis.primary().command("KEYS", "prices::*")).isEqualTo(List.of("prices::2")));
-});
-}
+                    redis.primary().command("CONFIG", "SET", "min-replicas-to-write", "0");
+                    await().untilAsserted(() -> assertThat(redis.primary().command("KEYS", "prices::*"))
+                            .isEqualTo(List.of("prices::2")));
+                });
+    }
 
     @Test
     void anEvictionWithoutATransactionOutlastsAnOutage() {
