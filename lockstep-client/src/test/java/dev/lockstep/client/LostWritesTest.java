@@ -14,8 +14,7 @@ class LostWritesTest {
         LostWrites.Write lost = new LostWrites.Write(UTF_8.encode("a"), null, true, false);
         LostWrites.Write doubtful = new LostWrites.Write(UTF_8.encode("b"), null, false, false);
 
-        assertThat(new LostWrites("s", "h", List.of(lost, lost), 0, false))
-                .hasToString("2 writes lost in shard s (a)");
+        assertThat(new LostWrites("s", "h", List.of(lost, lost), 0, false)).hasToString("2 writes lost in shard s (a)");
         assertThat(new LostWrites("s", "h", List.of(lost, doubtful), 0, true).toString())
                 .startsWith("Possibly 2 writes lost in shard s (a, b), 1 of them for certain;")
                 .contains("or Lockstep cannot tell");
