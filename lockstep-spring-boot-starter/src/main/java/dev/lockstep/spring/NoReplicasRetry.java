@@ -41,7 +41,7 @@ record NoReplicasRetry(RedisAsyncCommands<byte[], byte[]> commands, Duration max
             return false;
         } catch (ExecutionException e) {
             return e.getCause() instanceof RedisCommandExecutionException error
-                    && String.valueOf(error.getMessage()).startsWith("NOREPLICAS ");
+                    && String.valueOf(error.getMessage()).startsWith("NOREPLICAS Not enough");
         }
     }
 }

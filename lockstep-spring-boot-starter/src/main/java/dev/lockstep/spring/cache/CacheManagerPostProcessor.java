@@ -130,21 +130,30 @@ final class CacheManagerPostProcessor
         }
         List<RedisCacheManager> managers = managersWithin(bean);
         for (int i = 0; i < managers.size(); i++) {
+            if (!needsExtension(managers.get(i))) {
+                continue;
+            }
             String managerName = i == 0 ? name : name + "[" + i + "]";
             try {
-                CacheManagerAccessor accessor = new CacheManagerAccessor(managers.get(i));
-                if (!features().appliesToCustomManagers()
-                        && !WriterParts.replicaReadsOvertakeWrites(accessor.writer())) {
-                    continue;
-                }
                 extenders.computeIfAbsent(managers.get(i), manager -> {
-                    CacheExtender extender = new CacheExtender(managerName, accessor, false, features());
+                    CacheExtender extender =
+                            new CacheExtender(managerName, new CacheManagerAccessor(manager), false, features());
                     ExtendingCacheMap.install(extender.accessor, extender);
                     return extender;
                 });
             } catch (IllegalStateException e) {
                 addExtensionFailure(managerName, e);
             }
+        }
+    }
+
+    private boolean needsExtension(RedisCacheManager manager) {
+        try {
+            return features().appliesToCustomManagers()
+                    || WriterParts.replicaReadsOvertakeWrites(new CacheManagerAccessor(manager).writer());
+        } catch (RuntimeException e) {
+            log.debug("The cache manager {} does not reveal its writer, as a mock would not", manager, e);
+            return false;
         }
     }
 

@@ -410,6 +410,22 @@ class OwnManagersIT {
     }
 
     @Test
+    void aManagerWithoutAWriterIsLeftAlone() {
+        shop(
+                        factory ->
+                                new RedisCacheManager(
+                                        RedisCacheWriter.nonLockingRedisCacheWriter(factory),
+                                        RedisCacheConfiguration.defaultCacheConfig()) {
+                                    @Override
+                                    protected RedisCacheWriter getCacheWriter() {
+                                        return null; // as a mock does
+                                    }
+                                },
+                        "lockstep.view=session")
+                .run(shop -> assertThat(shop).hasNotFailed());
+    }
+
+    @Test
     void anEvictionThatThePrimaryRefusesIsRepeated() {
         shop(factory -> RedisCacheManager.builder(factory).build(), "lockstep.caching.all-managers=true")
                 .run(shop -> {
