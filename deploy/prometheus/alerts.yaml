@@ -100,7 +100,6 @@ groups:
         annotations:
           summary: 'No comparison of the copy at {{ $labels.instance }} has ended for two days. Its log says why.'
 
-  # One alert for each job, however many instances the application has.
   - name: lockstep-proxy
     rules:
       - alert: LockstepProxyWithoutPrimary
@@ -110,6 +109,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}: the proxy reaches no primary. Its log says why.'
 
+  # One alert for each job, however many instances the application has.
   - name: lockstep-client
     rules:
       # A rollback without a failover may come from a forged session token, which must not wake anybody.

@@ -244,7 +244,8 @@ public class LockstepConnectionFactory extends FactorySettings {
                         original.getShareNativeConnection(),
                         transactionLimit,
                         lockstep::isCluster,
-                        noReplicasWait),
+                        // A caller with its own timeout, such as a cache fill, prefers a quick failure.
+                        TIMEOUT_OVERRIDE.get() == null ? noReplicasWait : Duration.ZERO),
                 provider,
                 timeoutMillis,
                 database,

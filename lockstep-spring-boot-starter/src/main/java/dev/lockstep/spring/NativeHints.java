@@ -1,6 +1,7 @@
 package dev.lockstep.spring;
 
 import io.lettuce.core.api.StatefulRedisConnection;
+import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.api.reactive.RedisReactiveCommands;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +25,7 @@ final class NativeHints implements RuntimeHintsRegistrar {
     private static final List<Class<?>> PROXIED_INTERFACES = List.of(
             StatefulRedisConnection.class,
             LettuceClientConfiguration.class,
+            RedisAsyncCommands.class,
             RedisReactiveCommands.class,
             RedisServerCommands.class,
             RedisStreamCommands.class,

@@ -86,7 +86,13 @@ final class CacheExtender {
                     ? createOrdinaryCache(cache, nearPattern, /* hasDatabaseCache= */ false)
                     : createDatabaseCache(cache, databasePattern, nearPattern, isTransactionAware);
         } catch (IllegalStateException e) {
-            features.addLimitation(propertyOf(databasePattern, nearPattern), name, String.valueOf(e.getMessage()));
+            features.addLimitation(
+                    propertyOf(databasePattern, nearPattern),
+                    name,
+                    e.getMessage()
+                            + (needsSynchronousWrites
+                                    ? ". With replica reads, its writer then needs immediateWrites()"
+                                    : ""));
             return cache;
         }
     }

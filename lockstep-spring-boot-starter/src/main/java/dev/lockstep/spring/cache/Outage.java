@@ -88,11 +88,18 @@ final class Outage {
 
     /** Records a failed call, and returns whether it is the first of this outage. */
     boolean recordFailedCall() {
+        writeRefused.set(false);
         return !callFailed.getAndSet(true);
     }
 
-    /** Returns whether this is the first write that the primary has refused. */
+    /** Whether the latest failure was a refusal of writes, by a primary that answers reads. */
+    boolean refusesWrites() {
+        return writeRefused.get();
+    }
+
+    /** Returns whether the refusal is news. */
     boolean recordRefusal() {
+        readFailures.set(0);
         return !writeRefused.getAndSet(true);
     }
 

@@ -89,19 +89,19 @@ final class OutageTracker implements AutoCloseable {
     /** Whether a read of this key must bypass Redis now; counts the read if so. */
     boolean tryBypassRead(byte[] key) {
         Outage outage = outageOf(key);
-        if ((outage == null || replicasMayAnswer(outage, key)) && !pendingClears.coversKey(key)) {
+        if ((outage == null || mayRead(outage, key)) && !pendingClears.coversKey(key)) {
             return false;
         }
         bypassedReads.increment();
         return true;
     }
 
-    private boolean replicasMayAnswer(Outage outage, byte[] key) {
+    private boolean mayRead(Outage outage, byte[] key) {
         // allowsRead() throttles reads after repeated failures.
         if (byShard.values().stream().anyMatch(any -> any.isDirty(key)) || !outage.allowsRead()) {
             return false;
         }
-        return !outage.hasFailedCall() || (factory.readsFromReplicas() && hasReplica(key));
+        return !outage.hasFailedCall() || outage.refusesWrites() || (factory.readsFromReplicas() && hasReplica(key));
     }
 
     private boolean hasReplica(byte[] key) {
@@ -214,11 +214,13 @@ final class OutageTracker implements AutoCloseable {
 
     /** Records an outage if the failure indicates one and outages are tolerated; otherwise rethrows it. */
     void onReadFailed(byte[] key, RuntimeException failure) {
-        if (readTimeout == null || !isOutage(failure)) {
+        if (readTimeout == null || !isTemporary(failure)) {
             throw failure;
         }
         bypassedReads.increment();
-        getOrStartOutage(key, failure).onReadFailed();
+        if (isOutage(failure)) { // otherwise the primary has refused the GETEX of a cache with time-to-idle
+            getOrStartOutage(key, failure).onReadFailed();
+        }
     }
 
     /** Changes a key, or marks it dirty during an outage. */
@@ -253,10 +255,14 @@ final class OutageTracker implements AutoCloseable {
             // A primary that only refuses writes goes on serving the keys that are not dirty.
             outage = isOutage(failure) ? getOrStartOutage(key, failure) : getOrStartOutage(key);
         } while (!outage.markDirty(scope, key) && !closed);
-        if (!isOutage(failure) && outage.recordRefusal()) {
+        recordIfRefused(shardOf(key), outage, failure);
+    }
+
+    private static void recordIfRefused(String shard, Outage outage, RuntimeException failure) {
+        if (isRefusal(failure) && outage.recordRefusal()) {
             log.warn(
                     "Caches store nothing and postpone their evictions, since {} refuses writes: {}",
-                    describe(shardOf(key)),
+                    describe(shard),
                     NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
         }
     }
@@ -323,7 +329,9 @@ final class OutageTracker implements AutoCloseable {
      */
     private @Nullable Outage outageDeferringWrites(byte[] key) {
         Outage outage = outageOf(key);
-        return outage != null && !outage.acceptsWrites() && (outage.hasFailedCall() || outage.isDirty(key))
+        return outage != null
+                        && !outage.acceptsWrites()
+                        && (outage.hasFailedCall() || outage.refusesWrites() || outage.isDirty(key))
                 ? outage
                 : null;
     }
@@ -393,6 +401,7 @@ final class OutageTracker implements AutoCloseable {
         try {
             outage.repair(outageStarts::incrementAndGet);
         } catch (RuntimeException e) {
+            recordIfRefused(shard, outage, e);
             if (isTemporary(e) || closed || !factory.isRunning()) { // a stopped application may be started again
                 scheduleRepair(shard, outage);
                 return;
@@ -435,11 +444,15 @@ final class OutageTracker implements AutoCloseable {
         return false;
     }
 
-    /** Includes a primary that refuses all writes, as it does after a failover until {@code min-replicas-to-write} have connected. */
     private static boolean isTemporary(Throwable failure) {
+        return isOutage(failure) || isRefusal(failure);
+    }
+
+    /** Whether the primary refuses all writes, as it does after a failover until {@code min-replicas-to-write} have connected. */
+    private static boolean isRefusal(Throwable failure) {
         String reply = String.valueOf(
                 NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
-        return isOutage(failure) || reply.startsWith("NOREPLICAS ") || reply.startsWith("MISCONF ");
+        return reply.startsWith("NOREPLICAS ") || reply.startsWith("MISCONF ");
     }
 
     /** Whether no server answered, as opposed to an error reply. */
@@ -465,6 +478,10 @@ final class OutageTracker implements AutoCloseable {
     public void close() {
         closed = true;
         pendingClears.close();
+        if (!byShard.isEmpty()) {
+            log.warn(
+                    "The application ends during an outage of Redis. Cache entries that it could not evict stay until they expire");
+        }
         List<String> unclearedCaches = pendingClears.cacheNames();
         if (!unclearedCaches.isEmpty()) {
             log.warn(

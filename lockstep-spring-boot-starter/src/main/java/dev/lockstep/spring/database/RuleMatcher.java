@@ -4,6 +4,7 @@ import dev.lockstep.readthrough.FollowRule;
 import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
@@ -29,6 +30,8 @@ final class RuleMatcher {
     /** The ID of something else, a plural, or the argument of a page or a search. */
     private static final Pattern OTHER_MEANING = Pattern.compile(
             ".+(Id|ID|[._]id|s)|(?i)page(No|Num|Number|Index|Size)?|size|limit|offset|count|term|query|q|keyword|prefix|pattern|search.*");
+
+    private static final Map<String, String> ABBREVIATIONS = Map.of("Pid", "parentid", "Uid", "userid");
 
     /** @param shape null if it is not understood */
     record MethodKey(String methodName, @Nullable KeyShape shape, List<String> parameterNames) {
@@ -92,13 +95,8 @@ final class RuleMatcher {
         return rule.columns().size() == 1
                 && criterion.find()
                 && !criterion.group(1).matches("(Primary)?Key|Id")
-                && !isAbbreviatedId(criterion.group(1), rule.columns().get(0))
+                && !normalize(rule.columns().get(0)).equals(ABBREVIATIONS.get(criterion.group(1)))
                 && !isNamedLike(criterion.group(1), rule.columns().get(0), rule.table());
-    }
-
-    /** Such as {@code pid} for {@code parent_id}. */
-    private static boolean isAbbreviatedId(String name, String column) {
-        return normalize(column).endsWith("id") && name.equalsIgnoreCase(column.charAt(0) + "id");
     }
 
     private List<String> unmatchedVariables(FollowRule rule, MethodKey key) {

@@ -425,8 +425,9 @@ class OwnManagersIT {
                 .run(shop -> assertThat(shop).hasNotFailed());
     }
 
-    @Test
-    void anEvictionThatThePrimaryRefusesIsRepeated() {
+    @ParameterizedTest
+    @CsvSource({"false", "true"})
+    void anEvictionThatThePrimaryRefusesIsRepeated(boolean afterOutage) {
         shop(factory -> RedisCacheManager.builder(factory).build(), "lockstep.caching.all-managers=true")
                 .run(shop -> {
                     Cache cache = Shop.cache(shop, "prices");
@@ -434,7 +435,15 @@ class OwnManagersIT {
                     cache.put(2, 20);
                     redis.primary().command("CONFIG", "SET", "min-replicas-to-write", "9");
 
-                    cache.evict(1);
+                    if (afterOutage) {
+                        LocalServer primary = redis.primary();
+                        primary.pause();
+                        assertThat(cache.get(1)).isNull();
+                        cache.evict(1);
+                        primary.resume();
+                    } else {
+                        cache.evict(1);
+                    }
                     await().until(() -> String.valueOf(redis.primary().command("INFO", "errorstats"))
                             .matches("(?s).*NOREPLICAS:count=([3-9]|\\d\\d).*"));
                     assertThat(cache.get(1)).isNull();
@@ -444,6 +453,22 @@ class OwnManagersIT {
                     redis.primary().command("CONFIG", "SET", "min-replicas-to-write", "0");
                     await().untilAsserted(() -> assertThat(redis.primary().command("KEYS", "prices::*"))
                             .isEqualTo(List.of("prices::2")));
+                });
+    }
+
+    @Test
+    void aRefusedReadWithTimeToIdleIsAMiss() {
+        RedisCacheConfiguration idle = RedisCacheConfiguration.defaultCacheConfig()
+                .entryTtl(Duration.ofHours(1))
+                .enableTimeToIdle();
+        shop(
+                        factory -> RedisCacheManager.builder(factory)
+                                .cacheDefaults(idle)
+                                .build(),
+                        "lockstep.caching.all-managers=true")
+                .run(shop -> {
+                    redis.primary().command("CONFIG", "SET", "min-replicas-to-write", "9");
+                    assertThat(shop.getBean(Shop.Prices.class).of(1)).isEqualTo(10);
                 });
     }
 

@@ -99,7 +99,7 @@ class RuleMatcherTest {
         product(sku), product(id)      | findById          | s          | false
         product(sku)                   | getByKind         | kind       | false
         area(parent_id)                | listByPid         | pid        | true
-        area(id)                       | listByPid         | pid        | false
+        permission(permission_id)      | listByPid         | pid        | false
         product(sku)                   | getBySku          | code       | true
         categories(id)                 | find              | categoryId | true
         sys_config(config_key)         | find              | key        | true
