@@ -35,7 +35,7 @@ final class ClusterRules {
             Rule.ofState("open-slots", Set.of(CLUSTER_NODES), ClusterRules::openSlots),
             Rule.ofState("disputed-slots", Set.of(CLUSTER_NODES), ClusterRules::disputedSlots),
             Rule.ofState(SLOT_MIGRATION, Set.of(), ClusterRules::slotMigration),
-            Rule.ofConfig("cluster-databases", Set.of(), ClusterRules::clusterDatabases),
+            Rule.ofConfig("cluster-databases", Set.of(SETTINGS), ClusterRules::clusterDatabases),
             Rule.ofConfig("few-primaries", Set.of(), ClusterRules::fewPrimaries),
             Rule.ofConfig("node-timeout", Set.of(SETTINGS), ClusterRules::nodeTimeout));
 
