@@ -14,7 +14,6 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -33,9 +32,6 @@ final class FollowedMethods {
             Map<String, List<FollowRule>> rulesByGlob,
             Map<BeanMethod, List<FollowRule>> rulesByCall) {}
 
-    /** Applications pass 0 or -1 for "all" or "the default", and then read rows that the key does not name. */
-    private static final Pattern PLACEHOLDER_ID = Pattern.compile("(?<![\\p{Alnum}.])(?:0|-1)(?![\\p{Alnum}.])");
-
     private final List<FollowRule> rules;
     private final Predicate<String> isOwnCache;
     private final Supplier<@Nullable CacheInterceptor> interceptor;
@@ -51,7 +47,7 @@ final class FollowedMethods {
 
     /** @param caller null if the application uses the cache directly */
     List<FollowRule> rulesFor(@Nullable BeanMethod caller, String keyText) {
-        if (PLACEHOLDER_ID.matcher(keyText).find()) {
+        if (hasPlaceholderId(keyText)) {
             return List.of();
         }
         if (caller == null) {
@@ -59,6 +55,29 @@ final class FollowedMethods {
         }
         List<FollowRule> known = assignment.rulesByCall.get(caller);
         return known == null ? onFirstCall(caller) : known;
+    }
+
+    /** Applications pass 0 or -1 for "all" or "the default", and then read rows that the key does not name. */
+    static boolean hasPlaceholderId(String keyText) {
+        return containsNumber(keyText, "0") || containsNumber(keyText, "-1");
+    }
+
+    /** Not a regular expression, since this also runs for each hit of a near cache. */
+    private static boolean containsNumber(String text, String number) {
+        for (int i = text.indexOf(number); i >= 0; i = text.indexOf(number, i + 1)) {
+            if (isDelimiter(text, i - 1) && isDelimiter(text, i + number.length())) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static boolean isDelimiter(String text, int index) {
+        if (index < 0 || index == text.length()) {
+            return true;
+        }
+        char c = text.charAt(index);
+        return c > 127 || !(Character.isLetterOrDigit(c) || c == '.');
     }
 
     private List<FollowRule> rulesForText(String keyText) {
