@@ -48,9 +48,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class CacheFactory {
 
-    /** How long a read waits for Redis before it falls back to the database. */
-    private static final Duration READ_TIMEOUT = Duration.ofMillis(250);
-
     /** How long a writer waits for Redis before it continues without it. It then waits as long again for readers to stop using Redis. */
     private static final Duration WRITE_TIMEOUT = Duration.ofSeconds(1);
 
@@ -100,7 +97,8 @@ public final class CacheFactory {
                 .repairing(neverOlder ? RepairPolicy.IGNORE : RepairPolicy.INVALIDATE);
         // The Redis commands of readers. The last argument turns off the check of replication IDs, which only the gate
         // needs.
-        RedisEntries entries = new RedisEntries("the cache " + name, view.within(READ_TIMEOUT), !neverOlder);
+        RedisEntries entries =
+                new RedisEntries("the cache " + name, view.within(RedisEntries.READ_TIMEOUT), !neverOlder);
         CacheConfig.FollowSpec followSpec = spec.followSpec();
         // Values are valid only while a generation token exists in Redis. If the cache follows the change log, the
         // token expires within the staleness bound, unless a follower extends it.
@@ -231,7 +229,7 @@ public final class CacheFactory {
                 gate,
                 refreshes,
                 new LegacyKeyGuard(spec, entries),
-                redis.primary().within(READ_TIMEOUT));
+                redis.primary().within(RedisEntries.READ_TIMEOUT));
         nearCaches.add(near);
         return near;
     }

@@ -177,7 +177,7 @@ public final class ReadExecutor<K, V> {
                     // send that first: if the same node then accepts the claim, it was still a primary.
                     parentFingerprint = parentGenerations.fingerprintOf(keyspace);
                     cachedGeneration = recentGenerations.get(generationKey.key());
-                    pendingGeneration = cachedGeneration == null ? unresponsiveShards.get(generationKey) : null;
+                    pendingGeneration = cachedGeneration == null ? unresponsiveShards.read(generationKey) : null;
                     pendingReply = guardKey == null
                             ? getOrClaim()
                             : legacyGuard.readGuarded(guardKey, valueKey, state, this::getOrClaim);
@@ -469,7 +469,7 @@ public final class ReadExecutor<K, V> {
         read.parentFingerprint = parentGenerations.fingerprintOf(keyspace);
         ReadState peeked = guardMissing
                 ? null
-                : RedisEntries.peek(read.state, read.valueKey, read.generationKey, unresponsiveShards::get);
+                : ClaimlessRead.peek(read.state, read.valueKey, read.generationKey, unresponsiveShards::read);
         if (peeked != null && read.parentFingerprint.join() != null) {
             read.state = peeked;
             if (tryCompleteAsHit(read)) {

@@ -1,11 +1,11 @@
 package dev.lockstep.readthrough.internal.read;
 
 import dev.lockstep.readthrough.internal.protocol.EntryReply;
+import dev.lockstep.readthrough.internal.redis.RedisEntries;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
@@ -18,7 +18,7 @@ public final class UnresponsiveShards {
     private static final Logger log = LoggerFactory.getLogger(UnresponsiveShards.class);
 
     /** A little below the readers' timeout. A quicker failure is an error reply, which may concern only one key. */
-    private static final long MIN_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+    private static final long MIN_TIMEOUT_NANOS = RedisEntries.READ_TIMEOUT.toNanos() * 4 / 5;
 
     /** About a minute. Then a read tries again, so that an unused cache does not probe forever. */
     static final int MAX_PROBES = 240;
@@ -43,7 +43,7 @@ public final class UnresponsiveShards {
     }
 
     /** Reads a key, and records the outcome. */
-    CompletionStage<EntryReply> get(RedisKey key) {
+    CompletionStage<EntryReply> read(RedisKey key) {
         long sentAtNanos = nanoClock.getAsLong();
         return reader.apply(key.key()).thenApply(reply -> {
             recordReply(key, reply, sentAtNanos);

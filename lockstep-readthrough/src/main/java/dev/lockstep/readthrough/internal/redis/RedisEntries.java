@@ -6,7 +6,6 @@ import dev.lockstep.client.Witness;
 import dev.lockstep.readthrough.internal.protocol.EntryReply;
 import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
 import dev.lockstep.readthrough.internal.protocol.OpenGate;
-import dev.lockstep.readthrough.internal.protocol.ReadState;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.CommandOutput;
@@ -23,7 +22,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,6 +37,9 @@ public final class RedisEntries {
 
     /** One character for each byte, whatever a key holds. */
     public static final StringCodec CODEC = new StringCodec(StandardCharsets.ISO_8859_1);
+
+    /** How long a read waits for Redis before it goes to the database. */
+    public static final Duration READ_TIMEOUT = Duration.ofMillis(250);
 
     private static final Duration MAX_REPLICATION_ID_AGE = Duration.ofNanos(GateSnapshot.VALIDITY_NANOS / 2);
 
@@ -71,7 +72,7 @@ public final class RedisEntries {
 
     private static final Set<String> PERSISTENT_ERROR_CODES = Set.of("NOPERM", "OOM", "MISCONF", "NOREPLICAS");
 
-    private final String owner;
+    private final String description;
     private final Set<String> loggedErrorCodes = ConcurrentHashMap.newKeySet();
     private final AtomicReference<@Nullable String> lastPersistentError = new AtomicReference<>();
     /**
@@ -87,12 +88,12 @@ public final class RedisEntries {
     /**
      * Creates the commands for one cache.
      *
-     * @param owner for log messages, such as "the cache prices"
+     * @param description for log messages, such as "the cache prices"
      * @param ignoreReplicationId whether all replies get the same constant ID, for soon-equal (eventually consistent) caches, which do not
      *     check for failovers
      */
-    public RedisEntries(String owner, View<?, ?> view, boolean ignoreReplicationId) {
-        this.owner = owner;
+    public RedisEntries(String description, View<?, ?> view, boolean ignoreReplicationId) {
+        this.description = description;
         witness = Witness.over(view.codec(CODEC));
         this.ignoreReplicationId = ignoreReplicationId;
     }
@@ -194,26 +195,6 @@ public final class RedisEntries {
         return new Command<>(type, new ValueOutput<>(CODEC), keyArgs(key));
     }
 
-    /**
-     * Fetches a value and its generation token without setting a claim, and passes both to the read's state machine. Returns the next
-     * state; null if the read bypasses Redis, or gets no entry.
-     */
-    public static @Nullable ReadState peek(
-            ReadState state,
-            RedisKey valueKey,
-            RedisKey generationKey,
-            Function<RedisKey, CompletionStage<EntryReply>> reader) {
-        if (state.nextStep() != ReadState.Step.GET_OR_CLAIM) {
-            return null;
-        }
-        CompletionStage<EntryReply> pendingGeneration = reader.apply(generationKey);
-        EntryReply value = reader.apply(valueKey).toCompletableFuture().join();
-        return value.text() == null
-                ? null
-                : state.afterGetOrClaim(
-                        value, pendingGeneration.toCompletableFuture().join());
-    }
-
     /** Replaces the expected entry, where null means a missing key. Returns the entry that is there afterwards. */
     public CompletionStage<EntryReply> compareAndSet(
             String key, @Nullable String expected, String text, long ttlMillis) {
@@ -306,7 +287,7 @@ public final class RedisEntries {
         if (loggedErrorCodes.add(errorCode)) {
             log.warn(
                     "Redis refuses a command of {}, so more reads go to the database: {}{}",
-                    owner,
+                    description,
                     error,
                     errorCode.equals("NOPERM") ? ". The user needs +get +set +del +eval" : "");
         }

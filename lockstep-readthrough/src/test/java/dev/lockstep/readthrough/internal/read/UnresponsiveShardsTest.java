@@ -31,8 +31,8 @@ class UnresponsiveShardsTest {
 
     @Test
     void readsSkipAShardUntilItAnswersAProbe() {
-        shards.get(KEY);
-        shards.get(KEY);
+        shards.read(KEY);
+        shards.read(KEY);
         for (int i = 0; i < 10; i++) {
             failAfter(250);
             assertThat(shards.shouldSkip(KEY)).isTrue();
@@ -44,7 +44,7 @@ class UnresponsiveShardsTest {
 
     @Test
     void probesEndInALongOutage() {
-        shards.get(KEY);
+        shards.read(KEY);
         for (int i = 0; i <= UnresponsiveShards.MAX_PROBES; i++) {
             failAfter(250);
         }
@@ -54,7 +54,7 @@ class UnresponsiveShardsTest {
 
     @Test
     void anErrorFromADistantServerIsNoTimeout() {
-        shards.get(KEY);
+        shards.read(KEY);
         failAfter(100);
         assertThat(shards.shouldSkip(KEY)).isFalse();
     }
