@@ -355,6 +355,12 @@ public final class ReadThrough<K, V> {
                 changeCount.sum());
     }
 
+    /** Adds a load to {@link #stats} that could not fill the cache: it followed a miss of {@link #peek}, or bypassed the cache. */
+    public void recordUncachedLoad() {
+        loads.loadCount.increment();
+        reads.unfilled.increment();
+    }
+
     /** Empty unless the cache {@linkplain CacheSpec#follow follows} the database's log. It asks no server. */
     public Optional<FollowStatus> followStatus() {
         return Optional.ofNullable(followed).map(FollowedCache::status);

@@ -7,7 +7,7 @@ package dev.lockstep.readthrough;
  * @param nearHits hits served from the near cache
  * @param loads keys loaded from the database
  * @param refreshes loads that replaced a value before it expired, while readers got the current one
- * @param unfilled reads whose value was loaded but not cached, because a writer was active or Redis unreachable
+ * @param unfilled reads whose value was loaded but not cached, for example because a writer was active or Redis unreachable
  * @param waits reads that waited for another thread or process to load the same value
  * @param changes transactions whose changes were reported
  */

@@ -135,6 +135,7 @@ final class DatabaseCache implements Cache {
                         "A call bypasses the cache {}, since its writer does more than GET a key for this caller",
                         name);
             }
+            opened.readThrough().recordUncachedLoad();
             return null;
         }
         ReadThrough<Object, Object> readThrough =
@@ -145,7 +146,11 @@ final class DatabaseCache implements Cache {
         // follow, or if this thread is already loading the key.
         boolean mayLoad = call == null ? group.fillsOnPut() && !opened.source().holdsConnection() : call.isReadOnly();
         if (!mayLoad || CachedCall.isLoading(this, key)) {
-            return toValueWrapper(readThrough.peek(structuredKey));
+            Lookup<Object> peeked = readThrough.peek(structuredKey);
+            if (!peeked.isFound() && call == null) {
+                readThrough.recordUncachedLoad();
+            }
+            return toValueWrapper(peeked);
         }
         // A manual load spans the application's own Cache.get and Cache.put (the setting fill-on-put). Drop an earlier
         // one for this key.
@@ -167,6 +172,8 @@ final class DatabaseCache implements Cache {
         }
         if (readsLatest) {
             FirstLevelCaches.clearMyBatis();
+        } else {
+            readThrough.recordUncachedLoad();
         }
         PendingLoad load = new PendingLoad(this, key, lookup, opened.source(), requiresNew);
         // mayFill() means that this caller holds the claim. Release it if the transaction may see old or uncommitted

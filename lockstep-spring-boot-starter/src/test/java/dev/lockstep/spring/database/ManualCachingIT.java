@@ -6,6 +6,8 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.readthrough.ReadThrough;
+import dev.lockstep.readthrough.ReadThroughStats;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import org.junit.jupiter.api.AfterAll;
@@ -23,6 +25,8 @@ import org.springframework.cache.CacheManager;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.data.redis.core.RedisTemplate;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** Code that calls {@code Cache.get}, loads, and calls {@code Cache.put}. */
@@ -81,6 +85,32 @@ class ManualCachingIT {
             assertThat(read(Shop.cache(shop, name), 1)).isEqualTo(10);
         }
         assertThat(prices.loads() - before).isEqualTo(loads);
+    }
+
+    @Test
+    void aMissWithoutThePropertyCountsAsUnfilled() {
+        Cache unset = Shop.cache(shop, "unset");
+        assertOneUnfilledLoad(unset, () -> read(unset, 1));
+    }
+
+    @Test
+    void aMissInATransactionWithASnapshotCountsAsUnfilled() {
+        TransactionTemplate transaction = new TransactionTemplate(shop.getBean(PlatformTransactionManager.class));
+        transaction.setIsolationLevel(TransactionDefinition.ISOLATION_REPEATABLE_READ);
+        assertOneUnfilledLoad(
+                cache,
+                () -> transaction.executeWithoutResult(status -> {
+                    load(1);
+                    cache.get("uncached", () -> load(1));
+                }));
+    }
+
+    private static void assertOneUnfilledLoad(Cache cache, Runnable read) {
+        ReadThrough<?, ?> values = (ReadThrough<?, ?>) cache.getNativeCache();
+        ReadThroughStats before = values.stats();
+        read.run();
+        assertThat(values.stats().loads() - before.loads()).isOne();
+        assertThat(values.stats().unfilled() - before.unfilled()).isOne();
     }
 
     @Test
