@@ -469,7 +469,7 @@ public final class ReadExecutor<K, V> {
         read.parentFingerprint = parentGenerations.fingerprintOf(keyspace);
         ReadState peeked = guardMissing
                 ? null
-                : ClaimlessRead.peek(read.state, read.valueKey, read.generationKey, unresponsiveShards::read);
+                : ReadOnlyLookup.peek(read.state, read.valueKey, read.generationKey, unresponsiveShards::read);
         if (peeked != null && read.parentFingerprint.join() != null) {
             read.state = peeked;
             if (tryCompleteAsHit(read)) {

@@ -155,7 +155,7 @@ public final class Refreshes<K, V> {
                 generationKey.slot(),
                 timeAndRandom.uniqueIds().get(),
                 keyspace.generationPolicy());
-        ReadState readState = ClaimlessRead.peek(initial, valueKey, generationKey, each -> entries.get(each.key()));
+        ReadState readState = ReadOnlyLookup.peek(initial, valueKey, generationKey, each -> entries.get(each.key()));
         if (readState == null
                 || readState.nextStep() != ReadState.Step.HIT
                 || Payload.refreshAtMillis(String.valueOf(readState.payload())) > nowMillis()) {

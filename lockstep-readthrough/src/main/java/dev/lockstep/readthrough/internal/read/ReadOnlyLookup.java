@@ -7,9 +7,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Reads an entry for a caller that will not load it if it is missing. */
-final class ClaimlessRead {
-    private ClaimlessRead() {}
+/** Reads an entry without writing to Redis, for a caller that will not store a missing value. */
+final class ReadOnlyLookup {
+    private ReadOnlyLookup() {}
 
     /**
      * Fetches a value and its generation token without setting a claim, and passes both to the read's state machine. Returns the next
