@@ -16,7 +16,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -115,11 +114,14 @@ class WatchLoadIT {
         }
     }
 
+    /** Runs the launcher with an {@code exec} that prints the JVM's options. */
     private static String optionsOfTheLauncher() throws IOException {
-        Matcher line = Pattern.compile("'watch '\\*\\) options\\+=\\(([^)]*)")
-                .matcher(Files.readString(Path.of("src/main/sh/launch.sh")));
-        assertThat(line.find()).isTrue();
-        return line.group(1);
+        String script = "source src/main/sh/launch.sh; exec() { shift; echo \"$@\"; }; launch lockstep none.jar watch";
+        try (InputStream out = new ProcessBuilder("bash", "-c", script).start().getInputStream()) {
+            String arguments = new String(out.readAllBytes(), UTF_8);
+            assertThat(arguments).contains(" -jar ");
+            return arguments.substring(0, arguments.indexOf(" -jar "));
+        }
     }
 
     private static String get(URI page, String path) throws IOException {
