@@ -2,14 +2,12 @@ package dev.lockstep.bench;
 
 import dev.lockstep.local.LocalServer;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /**
  * A copy in its own JVM, with the JVM options that {@code lockstep sync}, {@code backup} and {@code restore} use.
@@ -37,11 +35,15 @@ record ProcessCopy(String name, Class<?> main, int heapMegabytes) implements Cop
 
     private static List<String> launcherJvmOptions() throws IOException {
         Path launcher = SyncProcess.checkout().resolve("lockstep-cli/src/main/sh/launch.sh");
-        Matcher options = Pattern.compile("for_data=\\(([^)]*)\\)").matcher(Files.readString(launcher));
-        if (!options.find()) {
-            throw new IllegalStateException(launcher + " has no options for_data");
+        String script = "source \"$0\"; exec() { echo \"${for_data[@]}\"; }; launch lockstep none.jar sync";
+        Process shell = new ProcessBuilder("bash", "-c", script, launcher.toString()).start();
+        try (InputStream output = shell.getInputStream()) {
+            String options = new String(output.readAllBytes(), StandardCharsets.UTF_8).trim();
+            if (options.isEmpty()) {
+                throw new IllegalStateException(launcher + " has no options for_data");
+            }
+            return List.of(options.split(" "));
         }
-        return List.of(options.group(1).trim().split("\\s+"));
     }
 
     /** Starts a JVM with this class path. The caller can read its standard output. */
