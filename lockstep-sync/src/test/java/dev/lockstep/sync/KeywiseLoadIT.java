@@ -53,12 +53,7 @@ class KeywiseLoadIT {
     void aHotLargeKeyRestsAndIsNamed() throws Exception {
         try (LocalDeployment source = withoutPsync().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
-            // In parts, since one command has only 5 s on a busy machine.
-            for (int first = 1; first <= 10; first++) {
-                script(
-                        source,
-                        "for i = " + first + ", 200000, 10 do redis.call('ZADD', 'ranking', i, 'player:' .. i) end");
-            }
+            createRanking(source);
             script(source, "for i = 1, 100000 do redis.call('SADD', 'still', 'player:' .. i) end");
             try (AutoCloseable writes = KeywiseLimitsIT.repeating(source, "ZINCRBY ranking 1 player:7", "INCR n")) {
                 assertThat(between(source, target).preflight().findings())
@@ -86,6 +81,33 @@ class KeywiseLoadIT {
                             .until(() -> sync.progress().lanes().get(0).lagMillis() > 200);
                 }
             }
+        }
+    }
+
+    /** With a distant target, the cooldown after a large read nearly always ends while small keys are being written. */
+    @Test
+    @SuppressWarnings("try") // the writes only have to go on
+    void aHotLargeKeyDoesNotStarveARound() throws Exception {
+        try (LocalDeployment source = withoutPsync().start();
+                LocalDeployment target = LocalRedis.standalone().links(true).start()) {
+            createRanking(source);
+            try (AutoCloseable writes = KeywiseLimitsIT.repeating(source, "ZINCRBY ranking 1 player:7", "INCR n");
+                    Sync sync = Copies.inStep(between(source, target), BOUND)) {
+                target.distance(Duration.ofMillis(100));
+                for (int i = 0; i < 3; i++) {
+                    double score = score(source);
+                    run(source, "SELECT 1", "FLUSHDB"); // a flush starts a round
+                    Copies.awaitInStep(sync, BOUND);
+                    assertThat(score(target)).isGreaterThanOrEqualTo(score);
+                }
+            }
+        }
+    }
+
+    private static void createRanking(LocalDeployment source) {
+        // In parts, since one command has only 5 s on a busy machine.
+        for (int first = 1; first <= 10; first++) {
+            script(source, "for i = " + first + ", 200000, 10 do redis.call('ZADD', 'ranking', i, 'player:' .. i) end");
         }
     }
 

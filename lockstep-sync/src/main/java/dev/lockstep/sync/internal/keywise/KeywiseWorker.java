@@ -177,20 +177,19 @@ final class KeywiseWorker implements AutoCloseable {
             dirtyKeys.add(key);
         }
         startCatchUpRequests();
+        int dirtyCount = dirtyKeyCopier.copyBatch(
+                pacer.batchSize(),
+                catchUpRequests.isUrgent(),
+                rounds.hasCompleted(rounds.firstAfterGapOrFlush()) ? sequenceAtRoundEnd : Long.MAX_VALUE);
+        // Check again: an urgent request may just have arrived, and with high latency the rest of the iteration would
+        // prolong its downtime by many round trips.
         boolean urgent = catchUpRequests.isUrgent();
-        // Reads of large keys share a time budget. The round chooses its large keys first, or constantly changing keys
-        // would use up the whole budget.
+        // Reads of large keys share a time budget. The round must choose its keys immediately before the dirty ones:
+        // if a cooldown could end in between, a constantly changing key would take every turn.
         BiPredicate<DatabaseKey, Long> roundMayRead =
                 urgent ? (key, bytes) -> true : dirtyKeyCopier.largeKeyAllowance();
         List<DatabaseKey> dueLargeKeys =
                 round == null || (urgent && isAuditOnly()) ? List.of() : round.takeDeferred(roundMayRead);
-        int dirtyCount = dirtyKeyCopier.copyBatch(
-                pacer.batchSize(),
-                urgent,
-                rounds.hasCompleted(rounds.firstAfterGapOrFlush()) ? sequenceAtRoundEnd : Long.MAX_VALUE);
-        // Check again: an urgent request may just have arrived, and with high latency the rest of the iteration would
-        // prolong its downtime by many round trips.
-        urgent = catchUpRequests.isUrgent();
         if (!urgent) {
             dirtyKeyCopier.copyDeferred(pacer.batchSize());
         }
