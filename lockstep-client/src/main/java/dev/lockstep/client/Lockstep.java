@@ -237,6 +237,7 @@ public final class Lockstep implements AutoCloseable {
     /**
      * The promises that do not hold on this deployment, each with the reason. Empty where all hold. After {@link
      * Builder#connectLater()}, this waits for the first primary as long as a call would; {@link Topology#unkeptPromises()} does not.
+     * If an endpoint hides its replicas, {@link Promise#REPLICA_READS} appears only once the connections to them have failed.
      *
      * @throws TopologyException if no primary has ever been found, so that nothing is known
      */

@@ -17,13 +17,16 @@ import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.nearcache.NearCache;
 import dev.lockstep.nearcache.NearCacheSpec;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Promise;
+import dev.lockstep.topology.Topology;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -90,8 +93,26 @@ final class LockstepAdapter implements ClientAdapter {
                 .connect();
         // An endpoint (a simulated proxy or managed service) may block commands that some guarantees need.
         // unkeptPromises() lists those guarantees. With direct access to the servers, all guarantees are checked.
-        this.unsupportedPromises = context.endpoint() == null ? Map.of() : Map.copyOf(client.unkeptPromises());
+        this.unsupportedPromises = context.endpoint() == null ? Map.of() : awaitUnsupportedPromises();
         this.sharedNearCache = NearCache.over(client.session(), NEAR_CACHE_SPEC);
+    }
+
+    /** Waits until a replica replies or replica reads are known to be unsupported, since {@code connect()} waits only for the primary. */
+    private Map<Promise, String> awaitUnsupportedPromises() {
+        long startNanos = context.nanoClock().getAsLong();
+        while (true) {
+            Topology topology = client.topology();
+            if (topology.unkeptPromises().containsKey(Promise.REPLICA_READS)
+                    || topology.shards().stream()
+                            .flatMap(shard -> shard.replicas().stream())
+                            .anyMatch(Node::reachable)
+                    || context.nanoClock().getAsLong() - startNanos
+                            > context.timeout().toNanos()
+                    || Thread.currentThread().isInterrupted()) {
+                return topology.unkeptPromises();
+            }
+            LockSupport.parkNanos(Duration.ofMillis(10).toNanos());
+        }
     }
 
     static Deployment deployment(List<String> uris, Duration timeout) {
