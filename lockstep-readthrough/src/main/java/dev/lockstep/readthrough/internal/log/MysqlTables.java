@@ -136,12 +136,14 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
     String readFingerprint(Connection connection, String defaultSchema, Map<String, List<Rule>> rulesByCache)
             throws SQLException {
         StringBuilder fingerprint = new StringBuilder();
-        for (Rule rule : rulesByCache.values().stream()
+        List<Rule> patterns = rulesByCache.values().stream()
                 .flatMap(List::stream)
                 .filter(Rule::isPattern)
                 .distinct()
-                .toList()) {
-            fingerprint.append(findMatches(connection, defaultSchema, rule).keySet());
+                .toList();
+        List<Row> candidates = findCandidates(connection, defaultSchema, patterns);
+        for (Rule rule : patterns) {
+            fingerprint.append(findMatches(candidates, defaultSchema, rule).keySet());
         }
         List<String> schemas = dependenciesByTable.keySet().stream()
                 .map(Table::schema)
@@ -164,17 +166,29 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
         return fingerprint.toString();
     }
 
-    /** The rows of {@code TABLES_QUERY} for the tables of a pattern, each with the text at its asterisk. */
-    private static Map<Row, String> findMatches(Connection connection, String defaultSchema, Rule rule)
+    /** The rows of {@code TABLES_QUERY} that may match these patterns. One query serves all, since each heartbeat repeats it. */
+    private static List<Row> findCandidates(Connection connection, String defaultSchema, List<Rule> patterns)
             throws SQLException {
-        TablePattern pattern = new TablePattern(rule, List.of(defaultSchema));
-        SqlIdentifier schema = Objects.requireNonNullElse(rule.schema(), new SqlIdentifier(defaultSchema, true));
-        Map<Row, String> wildcardByTable = new LinkedHashMap<>();
-        for (Row table : Row.queryAll(
+        if (patterns.isEmpty()) {
+            return List.of();
+        }
+        String inSchema = " and lower(table_schema) like lower(?)";
+        String otherPatterns = (" or lower(table_name) like lower(?)" + inSchema).repeat(patterns.size() - 1);
+        SqlIdentifier schema = new SqlIdentifier(defaultSchema, true);
+        return Row.queryAll(
                 connection,
-                TABLES_QUERY + " and lower(table_schema) like lower(?) order by 1, 2",
-                rule.table().toLike(),
-                schema.toLike())) {
+                TABLES_QUERY + inSchema + otherPatterns + " order by 1, 2",
+                patterns.stream()
+                        .flatMap(rule -> Stream.of(rule.table(), Objects.requireNonNullElse(rule.schema(), schema)))
+                        .map(SqlIdentifier::toLike)
+                        .toArray(String[]::new));
+    }
+
+    /** The candidates that match a pattern, each with the text at its asterisk. */
+    private static Map<Row, String> findMatches(List<Row> candidates, String defaultSchema, Rule rule) {
+        TablePattern pattern = new TablePattern(rule, List.of(defaultSchema));
+        Map<Row, String> wildcardByTable = new LinkedHashMap<>();
+        for (Row table : candidates) {
             String wildcard = pattern.match(table.text(0), table.text(1));
             if (wildcard != null && (pattern.includesViews() || !table.text(2).equals("a view"))) {
                 wildcardByTable.put(table, wildcard);
@@ -244,12 +258,13 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
                 return table == null ? Map.of() : Map.of(table, "");
             }
             Map<Table, String> wildcardByTable = new HashMap<>();
-            findMatches(connection, schema, rule).forEach((row, wildcard) -> {
-                Table table = checkTable(rule, row);
-                if (table != null) {
-                    wildcardByTable.put(table, wildcard);
-                }
-            });
+            findMatches(findCandidates(connection, schema, List.of(rule)), schema, rule)
+                    .forEach((row, wildcard) -> {
+                        Table table = checkTable(rule, row);
+                        if (table != null) {
+                            wildcardByTable.put(table, wildcard);
+                        }
+                    });
             if (wildcardByTable.isEmpty()) {
                 result.problemsOf(rule).add(rule, "names no table that the user " + account + " may see");
             }

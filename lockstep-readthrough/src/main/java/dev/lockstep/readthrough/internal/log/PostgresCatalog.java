@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Reads the definitions of followed tables from PostgreSQL's catalog. Each query covers all tables of a rule, and locks none. */
+/** Reads the definitions of followed tables from PostgreSQL's catalog. Each query covers many tables, and locks none. */
 record PostgresCatalog(PostgresQueries queries) {
 
     /**
@@ -57,9 +57,13 @@ record PostgresCatalog(PostgresQueries queries) {
     /** Separates names in a parameter. */
     private static final String SEPARATOR = "\u001f";
 
+    /** Materialized, so that {@code lower} runs once for each name, and not for each pair. */
     private static final String TABLES_QUERY = """
-        select n.nspname, c.relname, c.oid, c.relkind in ('r', 'p', 'f') from pg_class c join pg_namespace n on n.oid = c.relnamespace
-        where c.relkind in ('r', 'p', 'v', 'm', 'f') and lower(c.relname::text collate "default") like lower(?)""";
+        with patterns as materialized (select pattern, lower(pattern) folded from unnest(string_to_array(?, chr(31))) pattern),
+        relations as materialized (select oid, relname, relnamespace, relkind, lower(relname::text collate "default") folded
+          from pg_class where relkind in ('r', 'p', 'v', 'm', 'f'))
+        select n.nspname, c.relname, c.oid, c.relkind in ('r', 'p', 'f'), p.pattern
+        from relations c join patterns p on c.folded like p.folded join pg_namespace n on n.oid = c.relnamespace""";
 
     private static final String COLUMNS_QUERY = """
         select a.attrelid, a.attname, a.attnum, format_type(a.atttypid, null), case b.typtype when 'e' then 'enum' else b.typname end,
@@ -147,9 +151,13 @@ record PostgresCatalog(PostgresQueries queries) {
         return queries.connection().getMetaData().getDatabaseMajorVersion() >= 15;
     }
 
-    /** The tables and views that may have this name. Columns: 0 schema, 1 name, 2 OID, 3 whether it is a table. */
-    List<Row> findRelations(SqlIdentifier name) throws SQLException {
-        return queries.queryAll(TABLES_QUERY, name.toLike());
+    /**
+     * The tables and views that may have these names, by {@link SqlIdentifier#toLike}. Columns: 0 schema, 1 name, 2 OID, 3 whether it is a
+     * table.
+     */
+    Map<String, List<Row>> findRelations(List<SqlIdentifier> names) throws SQLException {
+        return queries.queryAll(TABLES_QUERY, likePatterns(names)).stream()
+                .collect(Collectors.groupingBy(row -> row.text(4)));
     }
 
     /** These tables, and then their partitions and children. */
@@ -177,12 +185,7 @@ record PostgresCatalog(PostgresQueries queries) {
 
     /** The columns that may have these names, by the OID of their table. */
     Map<String, List<Column>> findColumns(List<Table> tables, List<SqlIdentifier> names) throws SQLException {
-        return queries
-                .queryAll(
-                        COLUMNS_QUERY,
-                        array(tables.stream().map(Table::oid)),
-                        names.stream().map(SqlIdentifier::toLike).collect(Collectors.joining(SEPARATOR)))
-                .stream()
+        return queries.queryAll(COLUMNS_QUERY, array(tables.stream().map(Table::oid)), likePatterns(names)).stream()
                 .collect(Collectors.groupingBy(
                         row -> row.text(0), Collectors.mapping(PostgresCatalog::toColumn, Collectors.toList())));
     }
@@ -238,6 +241,10 @@ record PostgresCatalog(PostgresQueries queries) {
                 "create unique index concurrently " + name + " on " + table.name() + " ("
                         + index.get(0).text(1) + ")",
                 "alter table " + table.name() + " replica identity using index " + name);
+    }
+
+    private static String likePatterns(List<SqlIdentifier> names) {
+        return names.stream().map(SqlIdentifier::toLike).distinct().collect(Collectors.joining(SEPARATOR));
     }
 
     private static String array(Stream<?> numbers) {

@@ -52,8 +52,12 @@ record PostgresTables(
         StringBuilder fingerprint = new StringBuilder(publication.toString());
         Map<Integer, List<Dependency>> dependenciesByOid = new HashMap<>();
         ChangeLog.ResolvedRules rules = new ChangeLog.ResolvedRules(new HashMap<>(), new HashMap<>());
+        PostgresRuleTables tables = new PostgresRuleTables(
+                catalog,
+                schemas,
+                rulesByCache.values().stream().flatMap(List::stream).toList());
         for (Map.Entry<String, List<Rule>> cache : new TreeMap<>(rulesByCache).entrySet()) {
-            RuleResolver resolver = new RuleResolver(catalog, schemas, cache.getKey(), fingerprint);
+            RuleResolver resolver = new RuleResolver(catalog, tables, schemas, cache.getKey(), fingerprint);
             resolver.checkPublication(publication);
             for (Rule rule : cache.getValue()) {
                 resolver.resolve(rule);
@@ -74,13 +78,20 @@ record PostgresTables(
         final RuleResolution result;
         final Map<Integer, List<Dependency>> dependenciesByOid = new HashMap<>();
         private final PostgresCatalog catalog;
+        private final PostgresRuleTables tables;
         private final List<String> schemas;
 
         private final StringBuilder fingerprint;
         private boolean publicationOptionsValid = true;
 
-        RuleResolver(PostgresCatalog catalog, List<String> schemas, String cache, StringBuilder fingerprint) {
+        RuleResolver(
+                PostgresCatalog catalog,
+                PostgresRuleTables tables,
+                List<String> schemas,
+                String cache,
+                StringBuilder fingerprint) {
             this.catalog = catalog;
+            this.tables = tables;
             this.schemas = schemas;
             this.result = new RuleResolution(cache);
             this.fingerprint = fingerprint;
@@ -99,8 +110,8 @@ record PostgresTables(
         }
 
         void resolve(Rule rule) throws SQLException {
-            Map<String, String> wildcardByRootOid = findRoots(rule);
-            List<Table> tree = catalog.tree(wildcardByRootOid.keySet());
+            Map<String, String> wildcardByRootOid = tables.roots(rule);
+            List<Table> tree = tables.tree(rule);
             if (tree.isEmpty()) {
                 result.problemsOf(rule)
                         .add(rule, "names no table" + (rule.schema() == null ? " in the schemas " + schemas : ""));
@@ -133,55 +144,11 @@ record PostgresTables(
             }
         }
 
-        /** The OIDs of the rule's tables, each with the text at the pattern's asterisk. */
-        private Map<String, String> findRoots(Rule rule) throws SQLException {
-            List<Row> relations = catalog.findRelations(rule.table());
-            if (!rule.isPattern()) {
-                String oid = findTableOid(rule, relations);
-                return oid == null ? Map.of() : Map.of(oid, "");
-            }
-            TablePattern pattern = new TablePattern(rule, schemas);
-            Map<String, String> wildcardByOid = new HashMap<>();
-            for (Row relation : relations) {
-                String wildcard = pattern.match(relation.text(0), relation.text(1));
-                if (wildcard != null && (relation.isTrue(3) || pattern.includesViews())) {
-                    wildcardByOid.put(relation.text(2), wildcard);
-                }
-            }
-            return wildcardByOid;
-        }
-
-        private @Nullable String findTableOid(Rule rule, List<Row> tables) {
-            SqlIdentifier schema = rule.schema();
-            Row schemaRow = schema == null ? null : Row.findByName(tables, 0, schema, true);
-            List<String> searchPath =
-                    schema == null ? schemas : schemaRow == null ? List.of() : List.of(schemaRow.text(0));
-            // First try the name as PostgreSQL would resolve it in the application's SQL. Only then accept a name in
-            // another case.
-            for (SqlIdentifier name : List.of(rule.table().foldedForPostgresql(), rule.table())) {
-                for (String schemaName : searchPath) {
-                    Row table = Row.findByName(
-                            tables.stream()
-                                    .filter(row -> row.text(0).equals(schemaName))
-                                    .toList(),
-                            1,
-                            name,
-                            true);
-                    if (table != null) {
-                        return table.text(2);
-                    }
-                }
-            }
-            return null;
-        }
-
         /** The rule's columns in each table that has them. Reports a problem if none has. */
         private Map<String, List<Column>> findKeyColumns(Rule rule, List<Table> tree) throws SQLException {
-            Map<String, List<Column>> candidates = catalog.findColumns(tree, rule.columns());
             Map<String, List<Column>> keyColumnsByOid = new HashMap<>();
             for (Table table : tree) {
-                List<Column> columns =
-                        RuleResolution.findColumns(rule, candidates.getOrDefault(table.oid(), List.of()), true);
+                List<Column> columns = RuleResolution.findColumns(rule, tables.candidateColumns(table), true);
                 if (columns != null) {
                     keyColumnsByOid.put(table.oid(), columns);
                 }
