@@ -82,6 +82,10 @@ final class Availability {
         return !(request.command instanceof Attempt);
     }
 
+    boolean knowsHistoryOf(Server primary) {
+        return knownHistories.contains(primary.history);
+    }
+
     void called(Operation call) {
         if (call.kind.isRead()
                 && call.reads != Caller.Reads.PRIMARY
@@ -111,7 +115,7 @@ final class Availability {
         return servers.moved.isEmpty()
                 && !servers.wasDown
                 && !client.isBehind()
-                && knownHistories.contains(primary.history)
+                && knowsHistoryOf(primary)
                 && client.unrepairedKey() == null
                 && !(read.sight.hasToken && servers.primaryHasChanged)
                 && !followsOwnWrite(read, key)

@@ -112,7 +112,8 @@ final class Caller {
 
     void start(int calls) {
         left = calls;
-        world.schedule(world.upTo(5 * World.MILLIS), this::act);
+        // After the client's first topology, which a real client applies in its constructor.
+        world.schedule(Math.max(1, world.upTo(5 * World.MILLIS)), this::act);
     }
 
     private void act() {

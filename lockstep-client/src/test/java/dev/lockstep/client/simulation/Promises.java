@@ -112,8 +112,11 @@ final class Promises {
                     9,
                     () -> older + " had ended before " + newer + " began, and has run after it");
         } else if (older.caller == newer.caller && older.sight == newer.sight && isShared(older) && isShared(newer)) {
-            boolean bothRepeated =
-                    !newer.succeeded() && older.executions.stream().anyMatch(overtaking::follows);
+            // A proxy's connection outlives the server that had the first execution.
+            boolean bothRepeated = !newer.succeeded()
+                    && older.executions.stream()
+                            .anyMatch(first -> overtaking.follows(first)
+                                    || (first.lost && first.socket == overtaking.socket && first.at <= overtaking.at));
             boolean refusedFirst = older.metOutage
                     || older.readOnlyOn.contains(overtaking.socket)
                     || (older.movedBy & (1 << overtaking.server.number)) != 0;
@@ -320,6 +323,7 @@ final class Promises {
                         !mustHear
                                 || call.sight.heardOfRollback(seen)
                                 || (mayReportLate && client.isBehind())
+                                || hasMovedBeforeFirstPrimary(client, required)
                                 || isInSplitRead(call, seen),
                         4,
                         () -> call + " has read " + value + ", but no rollback was reported since its session saw "
@@ -329,6 +333,13 @@ final class Promises {
         if (value != null && versions.stream().allMatch(version -> version.follows(versions.get(0)))) {
             call.sight.seen.add(new Sight.Seen(versions.get(0), call.calledAt, false));
         }
+    }
+
+    /** Whether the version's slot has moved, and the client, which started later, has yet to learn that shard's present history. */
+    private boolean hasMovedBeforeFirstPrimary(Client client, Write version) {
+        return servers.moved.get(Servers.slotOf(version.key))
+                && version.at < client.startedAt
+                && !client.availability.knowsHistoryOf(servers.primaries[version.server.shard]);
     }
 
     /** A near cache then answers with what that read has brought, as with a hit. */

@@ -120,8 +120,12 @@ final class Server {
     Write write(String key, String value, Operation operation) {
         Write replaced = version(key);
         // MIGRATE does not move a deletion, but a new version follows that deletion all the same.
+        // A replaced primary knows nothing of the slot's later owner.
         for (Server primary : servers.primaries) {
-            Write other = primary.shard == shard || value(key) != null ? null : primary.version(key);
+            boolean laterOwner = servers.cluster
+                    && this != servers.primaries[shard]
+                    && servers.owners[Servers.slotOf(key)] == primary.shard;
+            Write other = primary.shard == shard || laterOwner || value(key) != null ? null : primary.version(key);
             if (other != null && other.value == null && (replaced == null || other.at > replaced.at)) {
                 replaced = other;
             }

@@ -212,7 +212,7 @@ public final class Call {
             // offset.
             policy.floors().enablePositionTracking();
         }
-        this.buckets = policy.floors().bucketsOf(command, traits, request);
+        this.buckets = traits.singleKey() ? KeyBuckets.ofFirstKey(request) : KeyBuckets.of(command, request);
         this.pendingBuckets = buckets;
         if (traits.isWrite() && ConditionalWrites.isReadOnly(command.getType(), request)) {
             readOnly = true;

@@ -127,6 +127,10 @@ public final class EncodedRequest {
             sink.accept(bytes, firstArgOffset, firstArgLength);
             return;
         }
+        if (spec == KeySpec.ALL && firstArgOffset >= 0) { // MGET and DEL are frequent, so allocate nothing
+            forEachArgument(sink);
+            return;
+        }
         List<ByteBuffer> arguments = arguments();
         List<Integer> keyPositions = spec.keyPositions(arguments);
         for (int position : keyPositions) {
@@ -141,13 +145,17 @@ public final class EncodedRequest {
     /** The arguments after the command's name, as views of the encoded bytes. */
     public List<ByteBuffer> arguments() {
         List<ByteBuffer> arguments = new ArrayList<>();
+        forEachArgument((array, from, count) -> arguments.add(ByteBuffer.wrap(array, from, count)));
+        return arguments;
+    }
+
+    private void forEachArgument(KeySink sink) {
         for (int headerOffset = offsetAfterName(); headerOffset < length; ) {
             int start = nextLine(headerOffset);
             int count = parseNumber(headerOffset + 1);
-            arguments.add(ByteBuffer.wrap(bytes, start, count));
+            sink.accept(bytes, start, count);
             headerOffset = start + count + 2;
         }
-        return arguments;
     }
 
     /** The arguments as text, with one character for each byte. Too slow for the hot path. */

@@ -33,7 +33,7 @@ public final class KeyBuckets {
         return SINGLE[indexOf(request.keyHash())];
     }
 
-    static KeyBuckets of(RedisCommand<?, ?, ?> command, EncodedRequest request) {
+    public static KeyBuckets of(RedisCommand<?, ?, ?> command, EncodedRequest request) {
         return switch (KeyScope.of(command)) {
             case NONE -> NONE;
             case DECLARED -> ofDeclaredKeys(command, request);
@@ -46,7 +46,11 @@ public final class KeyBuckets {
         request.forEachKey(
                 KeySpec.of(command.getType()),
                 (bytes, from, length) -> indexes.set(indexOf(EncodedRequest.keyHash(bytes, from, length))));
-        return new KeyBuckets(indexes.stream().toArray());
+        int[] sorted = new int[indexes.cardinality()];
+        for (int i = 0; i < sorted.length; i++) {
+            sorted[i] = indexes.nextSetBit(i == 0 ? 0 : sorted[i - 1] + 1);
+        }
+        return new KeyBuckets(sorted);
     }
 
     private static int indexOf(int keyHash) {

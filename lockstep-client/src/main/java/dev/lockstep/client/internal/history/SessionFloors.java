@@ -1,9 +1,6 @@
 package dev.lockstep.client.internal.history;
 
-import dev.lockstep.client.internal.command.CommandTraits;
-import dev.lockstep.client.internal.command.EncodedRequest;
 import dev.lockstep.topology.Position;
-import io.lettuce.core.protocol.RedisCommand;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
@@ -75,17 +72,6 @@ public final class SessionFloors {
 
     boolean isShared() {
         return shared;
-    }
-
-    /**
-     * Returns the hash buckets of the command's keys. The shared floors are kept per bucket, so that a write does not delay reads of
-     * unrelated keys. While positions are not tracked, a multi-key command is not parsed and counts for all buckets.
-     */
-    public KeyBuckets bucketsOf(RedisCommand<?, ?, ?> command, CommandTraits traits, EncodedRequest request) {
-        if (traits.singleKey()) {
-            return KeyBuckets.ofFirstKey(request);
-        }
-        return tracksPositions ? KeyBuckets.of(command, request) : KeyBuckets.ALL;
     }
 
     public ReadFloor forShard(ShardHistory shard) {

@@ -28,6 +28,8 @@ public final class ShardHistory {
     /** Remembers the replication IDs in session tokens that this client does not know. */
     public final UnknownHistories unknownHistories = new UnknownHistories();
 
+    public final MigratedKeys migratedKeys = new MigratedKeys();
+
     private final String name;
     /** The known parent of each replication ID, and the offset at which the two diverged. */
     private final HistoryGraph graph;

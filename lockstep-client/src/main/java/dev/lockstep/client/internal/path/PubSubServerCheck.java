@@ -38,6 +38,7 @@ public final class PubSubServerCheck {
     public PubSubServerCheck(Supplier<ShardRoute> shard, Runnable reconnect) {
         this.shard = shard;
         this.reconnect = reconnect;
+        this.primaryIdAtConnect = shard.get().primary.serverId();
     }
 
     public synchronized void onConnected() {
@@ -71,8 +72,8 @@ public final class PubSubServerCheck {
         String primaryId = route.primary.serverId();
         ReachedServer server = reachedServer;
         // The handshake is current if this is its first check, and the primary has not changed since the socket was
-        // opened.
-        boolean handshakeIsCurrent = !checked && (primaryIdAtConnect == null || primaryIdAtConnect.equals(primaryId));
+        // opened. A socket from a time without a primary may have reached one that was replaced since.
+        boolean handshakeIsCurrent = !checked && primaryIdAtConnect != null && primaryIdAtConnect.equals(primaryId);
         checked = true;
         if (server == null || primaryId == null || primaryId.equals(verifiedPrimaryId)) {
             return;

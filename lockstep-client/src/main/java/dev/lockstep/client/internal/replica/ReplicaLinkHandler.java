@@ -164,7 +164,10 @@ final class ReplicaLinkHandler implements NodeLink.Handler, Attempt.Callback {
             if (!fresh) {
                 shard.counters.staleRepliesDiscarded.increment();
                 router.retry(call);
-            } else if (call.slot >= 0 && (attempt.mayIndicateMissingKey() || router.mayConcealMigratedKeys(call))) {
+            } else if (call.slot >= 0
+                    && (attempt.mayIndicateMissingKey()
+                            || router.mayConcealMigratedKeys(call)
+                            || shard.history.migratedKeys.containsAny(call.slot, call.buckets))) {
                 // In a cluster, an empty reply or the result of a multi-key command may be due to a key that has
                 // migrated.
                 ruleOutMigration(attempt, call, batch.lowerBound);

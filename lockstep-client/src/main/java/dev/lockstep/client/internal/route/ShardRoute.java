@@ -252,6 +252,9 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     @Override
     public void onRedirect(Call call, Redirect redirect) {
         context.counters.callsRetried.increment();
+        if (redirect.kind() == Redirect.Kind.ASK) {
+            history.migratedKeys.add(call.slot, call.buckets, context.scheduler.nowNanos());
+        }
         routes.onRedirect(call, redirect, this);
     }
 
@@ -449,6 +452,7 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     public void tick() {
         replicas.measure();
         blocking.evictIdle();
+        history.migratedKeys.evictExpired(context.scheduler.nowNanos());
         idleExclusives.evictExpired(context.scheduler.nowNanos());
         pingIfFailingProbes();
         if (++ticks % TICKS_PER_KEEP_ALIVE == 0) {
