@@ -11,6 +11,8 @@ import dev.lockstep.readthrough.internal.redis.RedisKey;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -93,6 +95,59 @@ class NearIT {
             System.out.println(shop.figures());
             shop.closeAndCheck();
         }
+    }
+
+    @ParameterizedTest
+    @MethodSource("dev.lockstep.readthrough.TestDatabase#all")
+    void aLoopOfEvictionsSuspendsNearCachesAndNoReadIsOlder(TestDatabase database) throws Exception {
+        ReadThroughIT.products(database);
+        CacheSpec<Integer> spec = CacheSpec.json(Integer.class).bypass(false);
+        try (LocalDeployment servers = LocalRedis.standalone().start();
+                HikariDataSource pool = database.pool(8);
+                Connection connection = database.open();
+                Lockstep readerRedis = Lockstep.connect(servers.uri());
+                Lockstep writerRedis = Lockstep.connect(servers.uri());
+                CachedDatabase readerDatabase = CachedDatabase.of(readerRedis, pool);
+                CachedDatabase writerDatabase = CachedDatabase.of(writerRedis, pool)) {
+            ReadThrough<Integer, Integer> writer = writerDatabase.cache("loop", ReadThroughIT::price, spec);
+            ReadThrough<Integer, Integer> reader =
+                    readerDatabase.cache("loop", ReadThroughIT::price, spec.near(100, LEASE));
+            awaitNearHit(reader);
+
+            AtomicInteger price = new AtomicInteger(100);
+            Callable<?> changeAndRead = () -> {
+                ReadThroughIT.setPrice(connection, 1, price.incrementAndGet());
+                Changes changes = new Changes();
+                changes.add(writer, List.of(1));
+                changes.committed();
+                return assertThat(reader.get(1)).isEqualTo(price.get());
+            };
+            await().atMost(LONG)
+                    .pollInSameThread()
+                    .pollInterval(Duration.ofMillis(1))
+                    .until(() -> {
+                        changeAndRead.call();
+                        return writer.invalidator().leaseNanos() == 0;
+                    });
+
+            long nearHits = reader.stats().nearHits();
+            for (int i = 0; i < 20; i++) {
+                changeAndRead.call();
+                assertThat(reader.get(1)).isEqualTo(price.get());
+                assertThat(reader.get(2)).isEqualTo(20);
+            }
+            assertThat(reader.stats().nearHits()).isEqualTo(nearHits);
+
+            awaitNearHit(reader);
+            assertThat(writer.invalidator().leaseNanos()).isEqualTo(LEASE.toNanos());
+            changeAndRead.call();
+        }
+    }
+
+    private static void awaitNearHit(ReadThrough<Integer, Integer> prices) {
+        long before = prices.stats().nearHits();
+        await().atMost(LONG)
+                .until(() -> prices.get(1) + prices.get(2) > 0 && prices.stats().nearHits() > before);
     }
 
     /** Nobody waits, so that another process sees it a little later. */

@@ -206,6 +206,16 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         }
     }
 
+    /** Has the poll thread suspend the near caches of a cache in all processes. Returns false if none is active. */
+    public boolean suspendNearCaches(int leaseId) {
+        if (lastKnownState().leaseMillis(leaseId) == 0) {
+            return false;
+        }
+        leases.requestSuspension(leaseId);
+        wakeUp.release();
+        return true;
+    }
+
     /** How long a writer has to wait for near caches after it has deleted a key of this cache. */
     public long nearWaitNanos(int leaseId) {
         GateSnapshot snapshot = writerSnapshot();
@@ -463,7 +473,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
                 before == null ? after : writerSnapshot().updatedWith(state, version, queriedAtNanos, nowNanos);
     }
 
-    /** The desired state: the current replication IDs of Redis, and leases at least as long as this process needs. */
+    /** The desired state: the current replication IDs of Redis, and the leases that this process needs or suspends. */
     private GateState nextState(GateSnapshot snapshot) {
         List<ObservedShard> shards = observeShards();
         GateState next = GateDecision.nextState(snapshot, shards, nanoClock.getAsLong(), uniqueIds.get());
@@ -474,7 +484,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
                     + " the same Redis; give the others tables of their own (another schema) if they cache"
                     + " other rows");
         }
-        return leases.restore(next);
+        return leases.suspend(
+                leases.restore(next, leaseId -> snapshot.isNearSuspended(leaseId, nanoClock.getAsLong())));
     }
 
     /** The state after a reset: new epoch IDs for all slots. No process trusts the old state, so no delay is needed. */

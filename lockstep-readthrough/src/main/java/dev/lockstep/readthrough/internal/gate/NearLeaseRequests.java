@@ -5,6 +5,7 @@ import dev.lockstep.readthrough.internal.protocol.NearLease;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.IntPredicate;
 import java.util.function.Supplier;
 
 /**
@@ -13,7 +14,7 @@ import java.util.function.Supplier;
  *
  * <p>A process that creates a cache writes the lease that it needs, even if that is 0. A process that needs a longer one restores it. On
  * close a process removes its own leases. So a lease stays while any process needs it or, if its process was killed, until the cache is
- * next created.
+ * next created. A writer may also suspend a lease for a while.
  */
 final class NearLeaseRequests {
 
@@ -21,6 +22,8 @@ final class NearLeaseRequests {
     private final Map<Integer, Integer> requiredMillisByLeaseId = new ConcurrentHashMap<>();
     /** The revisions that this process has written. Each change of a lease gets a unique revision, which thus identifies its author. */
     private final Set<String> ownRevisions = ConcurrentHashMap.newKeySet();
+
+    private final Set<Integer> leaseIdsToSuspend = ConcurrentHashMap.newKeySet();
 
     /** @param uniqueIds supplies IDs that are unique among all processes */
     NearLeaseRequests(Supplier<String> uniqueIds) {
@@ -33,11 +36,28 @@ final class NearLeaseRequests {
         return gate.leaseMillis(leaseId) == requiredMillis ? gate : withNewRevision(gate, leaseId, requiredMillis);
     }
 
-    /** Raises each lease that is shorter than this process needs. */
-    GateState restore(GateState gate) {
+    void requestSuspension(int leaseId) {
+        leaseIdsToSuspend.add(leaseId);
+    }
+
+    /** Applies the requested suspensions. A request ends only when the state shows it, since writing the result may fail. */
+    GateState suspend(GateState gate) {
+        GateState next = gate;
+        for (int leaseId : leaseIdsToSuspend) {
+            if (gate.leaseMillis(leaseId) == 0) {
+                leaseIdsToSuspend.remove(leaseId);
+            } else {
+                next = next.withLease(NearLease.suspension(leaseId, uniqueIds.get()));
+            }
+        }
+        return next;
+    }
+
+    /** Raises each lease that is shorter than this process needs, unless it is suspended. */
+    GateState restore(GateState gate, IntPredicate isSuspended) {
         GateState next = gate;
         for (Map.Entry<Integer, Integer> required : requiredMillisByLeaseId.entrySet()) {
-            if (next.leaseMillis(required.getKey()) < required.getValue()) {
+            if (next.leaseMillis(required.getKey()) < required.getValue() && !isSuspended.test(required.getKey())) {
                 next = withNewRevision(next, required.getKey(), required.getValue());
             }
         }
@@ -62,6 +82,7 @@ final class NearLeaseRequests {
     }
 
     private GateState withNewRevision(GateState gate, int leaseId, int millis) {
+        ownRevisions.retainAll(gate.leases().stream().map(NearLease::revision).toList());
         String revision = uniqueIds.get();
         ownRevisions.add(revision);
         return gate.withLease(new NearLease(leaseId, revision, millis));

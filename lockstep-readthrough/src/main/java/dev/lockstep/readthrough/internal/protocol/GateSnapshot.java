@@ -122,6 +122,12 @@ public record GateSnapshot(GateState state, long version, long queriedAtNanos, M
                 && isKnownFor(VALIDITY_NANOS + leaseNanos, lease, nowNanos);
     }
 
+    /** Whether a writer's suspension of this cache's near caches still lasts. */
+    public boolean isNearSuspended(int leaseId, long nowNanos) {
+        NearLease lease = state.lease(leaseId);
+        return lease != null && lease.isSuspension() && !isKnownFor(NearLease.SUSPENSION.toNanos(), lease, nowNanos);
+    }
+
     private boolean isKnownFor(long durationNanos, NearLease lease, long nowNanos) {
         Long sinceNanos = firstSeenNanosById.get(lease.revision());
         return sinceNanos != null && nowNanos - sinceNanos >= durationNanos;

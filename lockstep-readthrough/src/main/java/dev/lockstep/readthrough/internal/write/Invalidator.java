@@ -9,6 +9,7 @@ import dev.lockstep.readthrough.internal.protocol.Gate;
 import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
 import dev.lockstep.readthrough.internal.protocol.GateState;
 import dev.lockstep.readthrough.internal.protocol.InvalidationState;
+import dev.lockstep.readthrough.internal.protocol.NearLease;
 import dev.lockstep.readthrough.internal.redis.Keyspace;
 import dev.lockstep.readthrough.internal.redis.RecentGenerations;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
@@ -154,13 +155,28 @@ public final class Invalidator {
             }
         }
         if (transaction == null && leaseNanos > 0) {
-            warnings.warnOnce(
-                    "Each eviction from the cache {} outside of a transaction waits {} ms for near caches, which another application may have."
-                            + " If your code evicts in a loop, put the loop into one transaction, or remove those near caches",
-                    keyspace,
-                    TimeUnit.NANOSECONDS.toMillis(leaseNanos));
+            suspendNearCachesIfInLoop(leaseIds, leaseNanos);
         }
         return leaseNanos;
+    }
+
+    /** Evictions outside of a transaction cannot share one wait, so a loop would otherwise take a lease for each key. */
+    private void suspendNearCachesIfInLoop(Set<Integer> leaseIds, long waitedNanos) {
+        if (!transactions.loopDetector().recordWait(Thread.currentThread(), waitedNanos, nanoClock.getAsLong())) {
+            return;
+        }
+        boolean suspended = false;
+        for (int leaseId : leaseIds) {
+            suspended |= gate.suspendNearCaches(leaseId);
+        }
+        if (suspended) {
+            warnings.warnOnce(
+                    "A thread evicts from the cache {} in a loop without a transaction, and waits for near caches each time. They are"
+                            + " suspended for {} s in all applications, which read from Redis meanwhile. To avoid that, put the loop into"
+                            + " one transaction",
+                    keyspace,
+                    NearLease.SUSPENSION.toSeconds());
+        }
     }
 
     /**

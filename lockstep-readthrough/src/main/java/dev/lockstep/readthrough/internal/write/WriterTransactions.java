@@ -29,6 +29,8 @@ public final class WriterTransactions {
     /** Chooses the locks to take: one per key, or the single lock of the whole cache if there are many keys. */
     private final LockBudget lockBudget;
 
+    private final EvictionLoopDetector loopDetector = new EvictionLoopDetector();
+
     private final String gateQuery;
     /**
      * A PostgreSQL expression for whether the current role may read the gate. Checked first, since a permission error would abort the
@@ -56,6 +58,10 @@ public final class WriterTransactions {
 
     LockBudget lockBudget() {
         return lockBudget;
+    }
+
+    EvictionLoopDetector loopDetector() {
+        return loopDetector;
     }
 
     /**

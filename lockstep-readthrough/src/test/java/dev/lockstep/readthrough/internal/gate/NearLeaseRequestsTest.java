@@ -9,6 +9,7 @@ import dev.lockstep.topology.SlotRange;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntPredicate;
 import org.junit.jupiter.api.Test;
 
 class NearLeaseRequestsTest {
@@ -16,6 +17,7 @@ class NearLeaseRequestsTest {
     private static final GateState GATE = GateState.parse("0:n1:aa");
     private static final long LEASE = Duration.ofMillis(30).toNanos();
     private static final long LONGEST = NearLease.MAX_DURATION.toNanos();
+    private static final IntPredicate NONE_SUSPENDED = leaseId -> false;
 
     private final AtomicInteger numbers = new AtomicInteger();
     private final NearLeaseRequests one = new NearLeaseRequests(() -> "one" + numbers.incrementAndGet());
@@ -31,7 +33,7 @@ class NearLeaseRequestsTest {
         assertThat(gate.serialize()).isEqualTo("0:n1:aa near17:one1:30");
         assertThat(GateState.parse(gate.serialize())).isEqualTo(gate);
         assertThat(other.request(gate, 17, 30)).isSameAs(gate);
-        assertThat(other.restore(gate)).isSameAs(gate);
+        assertThat(other.restore(gate, NONE_SUSPENDED)).isSameAs(gate);
 
         GateState without = other.request(other.request(gate, 3, 20), 4, 0);
         assertThat(without.serialize()).isEqualTo("0:n1:aa near3:other2:20 near17:one1:30");
@@ -45,11 +47,12 @@ class NearLeaseRequestsTest {
         NearLeaseRequests none = new NearLeaseRequests(() -> "none" + numbers.incrementAndGet());
         GateState taken = none.request(gate, 17, 0);
         assertThat(taken.serialize()).isEqualTo("0:n1:aa near17:none2:0");
-        assertThat(none.restore(taken)).isSameAs(taken);
-        GateState back = one.restore(taken);
+        assertThat(none.restore(taken, NONE_SUSPENDED)).isSameAs(taken);
+        GateState back = one.restore(taken, NONE_SUSPENDED);
         assertThat(back.serialize()).as("under a new number").isEqualTo("0:n1:aa near17:one3:30");
-        assertThat(none.restore(back)).isSameAs(back);
-        assertThat(one.restore(back.withNewEpoch("n2")).serialize()).isEqualTo("0:n2:aa near17:one4:30");
+        assertThat(none.restore(back, NONE_SUSPENDED)).isSameAs(back);
+        assertThat(one.restore(back.withNewEpoch("n2"), NONE_SUSPENDED).serialize())
+                .isEqualTo("0:n2:aa near17:one4:30");
     }
 
     @Test
@@ -59,7 +62,7 @@ class NearLeaseRequestsTest {
         assertThat(other.releaseAll(gate)).isSameAs(gate);
         GateState ended = one.releaseAll(gate);
         assertThat(ended.leaseMillis(17)).isZero();
-        assertThat(one.restore(ended)).isSameAs(ended);
+        assertThat(one.restore(ended, NONE_SUSPENDED)).isSameAs(ended);
     }
 
     @Test
@@ -71,7 +74,8 @@ class NearLeaseRequestsTest {
         assertThat(belief.allowsNearHits(17, LEASE + 1, at(9999))).isFalse();
         assertThat(belief.allowsNearHits(18, LEASE, at(9999))).isFalse();
 
-        GateSnapshot anew = belief.updatedWith(one.restore(one.request(gate, 17, 31)), 3, at(2000), at(2010));
+        GateSnapshot anew =
+                belief.updatedWith(one.restore(one.request(gate, 17, 31), NONE_SUSPENDED), 3, at(2000), at(2010));
         assertThat(anew.allowsNearHits(17, LEASE, at(2011))).isFalse();
         assertThat(GateSnapshot.first(gate, 1, at(0), at(10)).allowsNearHits(17, LEASE, at(1040)))
                 .isTrue();
@@ -88,5 +92,40 @@ class NearLeaseRequestsTest {
         GateSnapshot taken = belief.updatedWith(one.releaseAll(gate), 3, at(2000), at(2010));
         assertThat(taken.nearWaitNanos(17, at(3009))).isEqualTo(LONGEST);
         assertThat(taken.nearWaitNanos(17, at(3010))).isZero();
+    }
+
+    @Test
+    void aSuspensionIsRequestedUntilTheGateShowsIt() {
+        GateState gate = one.request(one.request(GATE, 17, 30), 18, 30);
+        other.requestSuspension(17);
+        assertThat(other.suspend(gate).leaseMillis(17)).isZero();
+
+        GateState suspended = other.suspend(gate);
+        assertThat(suspended.serialize()).isEqualTo("0:n1:aa near17:suspendedother4:0 near18:one2:30");
+        assertThat(other.suspend(suspended)).isSameAs(suspended);
+        assertThat(other.suspend(gate)).isSameAs(gate);
+    }
+
+    @Test
+    void aSuspendedLeaseIsRestoredAfterThirtySeconds() {
+        one.request(GATE, 17, 30);
+        GateState suspended = GateState.parse("0:n1:aa near17:suspendedother4:0");
+        GateSnapshot snapshot = GateSnapshot.first(suspended, 1, at(0), at(10));
+        assertThat(snapshot.allowsNearHits(17, LEASE, at(2000))).isFalse();
+        assertThat(snapshot.nearWaitNanos(17, at(1009))).isEqualTo(LONGEST);
+        assertThat(snapshot.nearWaitNanos(17, at(1010))).isZero();
+
+        assertThat(one.restore(suspended, id -> snapshot.isNearSuspended(id, at(30_009))))
+                .isSameAs(suspended);
+        assertThat(one.restore(suspended, id -> snapshot.isNearSuspended(id, at(30_010)))
+                        .leaseMillis(17))
+                .isEqualTo(30);
+    }
+
+    @Test
+    void aReleasedLeaseIsNoSuspension() {
+        GateState released = one.releaseAll(one.request(GATE, 17, 30));
+        assertThat(GateSnapshot.first(released, 1, at(0), at(10)).isNearSuspended(17, at(20)))
+                .isFalse();
     }
 }

@@ -1,0 +1,25 @@
+package dev.lockstep.readthrough.internal.write;
+
+import java.util.Map;
+import java.util.WeakHashMap;
+import java.util.concurrent.TimeUnit;
+
+/** Detects a thread that waits for near caches for 500 ms within a second, as one that evicts in a loop does. Thread-safe. */
+final class EvictionLoopDetector {
+
+    private static final long WINDOW_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private record Window(long startNanos, long waitedNanos) {}
+
+    private final Map<Thread, Window> windows = new WeakHashMap<>();
+
+    /** Records a wait that has just ended. Returns whether the thread evicts in a loop. */
+    synchronized boolean recordWait(Thread thread, long waitedNanos, long nowNanos) {
+        Window last = windows.get(thread);
+        Window window = last == null || nowNanos - last.startNanos > WINDOW_NANOS
+                ? new Window(nowNanos - waitedNanos, waitedNanos)
+                : new Window(last.startNanos, last.waitedNanos + waitedNanos);
+        windows.put(thread, window);
+        return window.waitedNanos >= WINDOW_NANOS / 2;
+    }
+}
