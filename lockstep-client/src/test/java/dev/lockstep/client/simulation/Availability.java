@@ -82,10 +82,6 @@ final class Availability {
         return !(request.command instanceof Attempt);
     }
 
-    boolean knowsHistoryOf(Server primary) {
-        return knownHistories.contains(primary.history);
-    }
-
     void called(Operation call) {
         if (call.kind.isRead()
                 && call.reads != Caller.Reads.PRIMARY
@@ -115,7 +111,7 @@ final class Availability {
         return servers.moved.isEmpty()
                 && !servers.wasDown
                 && !client.isBehind()
-                && knowsHistoryOf(primary)
+                && knownHistories.contains(primary.history)
                 && client.unrepairedKey() == null
                 && !(read.sight.hasToken && servers.primaryHasChanged)
                 && !followsOwnWrite(read, key)

@@ -65,7 +65,6 @@ final class Client {
     final SimulatedLockstep lockstep;
     final Limits limits;
     final Learns learns;
-    final long startedAt;
     final Availability availability;
 
     /** Null if nobody judges this client. */
@@ -150,7 +149,6 @@ final class Client {
         this.number = number;
         this.limits = limits;
         this.learns = learns;
-        this.startedAt = world.nowNanos();
         this.availability = new Availability(servers, this);
         this.deployment = watched == null ? MODELLED : watched;
         this.shared = new Sight(null, learns);

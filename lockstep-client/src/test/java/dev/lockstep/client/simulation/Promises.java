@@ -323,7 +323,6 @@ final class Promises {
                         !mustHear
                                 || call.sight.heardOfRollback(seen)
                                 || (mayReportLate && client.isBehind())
-                                || hasMovedBeforeFirstPrimary(client, required)
                                 || isInSplitRead(call, seen),
                         4,
                         () -> call + " has read " + value + ", but no rollback was reported since its session saw "
@@ -333,13 +332,6 @@ final class Promises {
         if (value != null && versions.stream().allMatch(version -> version.follows(versions.get(0)))) {
             call.sight.seen.add(new Sight.Seen(versions.get(0), call.calledAt, false));
         }
-    }
-
-    /** Whether the version's slot has moved, and the client, which started later, has yet to learn that shard's present history. */
-    private boolean hasMovedBeforeFirstPrimary(Client client, Write version) {
-        return servers.moved.get(Servers.slotOf(version.key))
-                && version.at < client.startedAt
-                && !client.availability.knowsHistoryOf(servers.primaries[version.server.shard]);
     }
 
     /** A near cache then answers with what that read has brought, as with a hit. */

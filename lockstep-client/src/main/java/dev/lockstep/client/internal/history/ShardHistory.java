@@ -218,6 +218,18 @@ public final class ShardHistory {
         slotImportMark.accumulateAndGet(currentMark, ShardHistory::later);
     }
 
+    /**
+     * Reports a rollback to each session that has seen this shard only through a provisional lineage. The primary may have lost that data
+     * before it exported the slot, and the importer cannot show that.
+     */
+    public void onSlotExported(ShardHistory importer) {
+        if (lineage == null && provisionalLineage != null) {
+            List.copyOf(sessionFloors).stream()
+                    .filter(floor -> floor.requiredPosition(KeyBuckets.ALL) != null)
+                    .forEach(floor -> floor.owner.forShard(importer).reportRollback());
+        }
+    }
+
     /** Until the repair ends, reads with a consistency guarantee must go to the primary. */
     public void beginRepair() {
         repairing = true;

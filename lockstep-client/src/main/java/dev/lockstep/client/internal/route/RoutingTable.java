@@ -231,6 +231,7 @@ public final class RoutingTable {
         next.onSlotImported(handoff.source == null);
         if (handoff.source != null) {
             next.lostWrites.onSlotImported(handoff.source.lostWrites);
+            handoff.source.history.onSlotExported(next.history);
             slotVersion.incrementAndGet();
         }
         handoff.owner = next;
