@@ -162,15 +162,29 @@ class SimulationTest {
         keepsEveryPromise(727255, Draw.of(16, ""));
     }
 
+    /** The replica imports the slot atomically, and has not learned yet that the slot had left. */
+    @Test
+    void aReplicaDoesNotServeAMigratedKeyWhileItsSlotReturns() {
+        keepsEveryPromise(871518, Draw.of(20, ""));
+    }
+
+    /** Its server is frozen, and answers the handshake only after the next failover. */
+    @Test
+    void aSubscriberThatConnectedWithoutAPrimaryLeavesAReplacedOne() {
+        keepsEveryPromise(358028, Draw.of(20, ""));
+    }
+
     /** The primary never reports the position of a BLPOP. */
     @Test
     void aMultiKeyCommandBeforeTheFirstReplicaReadBlocksOnlyItsKeys() {
+        keepsEveryPromise(749530, Draw.of(20, ""));
         keepsEveryPromise(885303, Draw.of(20, ""));
     }
 
     /** The client has read from a replica, and cannot reach the primary that has lost the value. */
     @Test
     void aNewClientReportsARollbackBeforeItReadsAMovedSlot() {
+        keepsEveryPromise(341228, Draw.of(20, ""));
         keepsEveryPromise(122521, Draw.of(20, ""));
     }
 
