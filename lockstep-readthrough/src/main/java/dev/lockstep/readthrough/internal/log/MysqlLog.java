@@ -91,7 +91,7 @@ final class MysqlLog implements ChangeLog {
             problems.add(
                     factory.gateAccessMessage(e), "grant select, insert, update on " + gateTable + " to " + account);
         }
-        ResolvedRules resolved = readTableMetadata(problems).rules();
+        ResolvedRules resolved = readTableMetadata(rulesByCache, problems).rules();
         try {
             if (hasSetting("log_bin", "ON")) {
                 openBinlog(login);
@@ -186,8 +186,8 @@ final class MysqlLog implements ChangeLog {
         }
     }
 
-    private MysqlTables readTableMetadata(SetUpProblems problems) throws SQLException {
-        return MysqlTables.read(connection(), factory.schemas().get(0), account, isLogged, rulesByCache, problems);
+    private MysqlTables readTableMetadata(Map<String, List<Rule>> rules, SetUpProblems problems) throws SQLException {
+        return MysqlTables.read(connection(), factory.schemas().get(0), account, isLogged, rules, problems);
     }
 
     private void openBinlog(Login login) throws SQLException, InterruptedException {
@@ -221,9 +221,9 @@ final class MysqlLog implements ChangeLog {
         }
         // DDL that was logged before the binlog was opened must be visible before the metadata is read.
         awaitEarlierCommits();
-        MysqlTables tables = readTableMetadata(new SetUpProblems());
+        MysqlTables tables = readTableMetadata(rulesByCache, new SetUpProblems());
         catalogFingerprint = readFingerprint(tables);
-        if (!readTableMetadata(new SetUpProblems()).equals(tables)) {
+        if (!readTableMetadata(rulesByCache, new SetUpProblems()).equals(tables)) {
             throw tableAltered(); // the fingerprint may be newer than the metadata
         }
         tableMetadata.complete(tables);
@@ -247,18 +247,23 @@ final class MysqlLog implements ChangeLog {
 
     @Override
     public GateReply writeHeartbeat(long token) throws SQLException {
-        ResolvedRules resolved = tableMetadata.join().rules();
-        // A grant or a new table may have made an invalid rule valid. The exception clears the caches and restarts the
-        // follower.
-        if (!resolved.errorsByCache().isEmpty()
-                && !readTableMetadata(new SetUpProblems()).rules().equals(resolved)) {
-            throw tableAltered();
-        }
-        if (!readFingerprint(tableMetadata.join()).equals(catalogFingerprint)) {
-            throw tableAltered();
+        MysqlTables tables = tableMetadata.join();
+        if (haveErrorsChanged(tables.rules().errorsByCache())
+                || !readFingerprint(tables).equals(catalogFingerprint)) {
+            throw tableAltered(); // clears the caches, and restarts the follower
         }
         writeToken(token);
         return ChangeLogFactory.parseGateRow(Row.queryOne(connection(), factory.gateQuery()));
+    }
+
+    /** Resolves the invalid caches again, since a grant or a new table may have made their rules valid. */
+    private boolean haveErrorsChanged(Map<String, String> errorsByCache) throws SQLException {
+        Map<String, List<Rule>> invalid = new HashMap<>(rulesByCache);
+        invalid.keySet().retainAll(errorsByCache.keySet());
+        return !readTableMetadata(invalid, new SetUpProblems())
+                .rules()
+                .errorsByCache()
+                .equals(errorsByCache);
     }
 
     /** Returns the next changes once queries can see them. A key that was deleted earlier could be refilled with the old value. */
