@@ -206,12 +206,11 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         }
     }
 
-    /** Has the poll thread suspend the near caches of a cache in all processes. Returns false if none is active. */
+    /** Has the poll thread suspend the near caches of a cache in all processes. Returns false if that is needless or under way. */
     public boolean suspendNearCaches(int leaseId) {
-        if (lastKnownState().leaseMillis(leaseId) == 0) {
+        if (lastKnownState().leaseMillis(leaseId) == 0 || !leases.requestSuspension(leaseId)) {
             return false;
         }
-        leases.requestSuspension(leaseId);
         wakeUp.release();
         return true;
     }

@@ -36,8 +36,9 @@ final class NearLeaseRequests {
         return gate.leaseMillis(leaseId) == requiredMillis ? gate : withNewRevision(gate, leaseId, requiredMillis);
     }
 
-    void requestSuspension(int leaseId) {
-        leaseIdsToSuspend.add(leaseId);
+    /** Returns false if that is requested already. */
+    boolean requestSuspension(int leaseId) {
+        return leaseIdsToSuspend.add(leaseId);
     }
 
     /** Applies the requested suspensions. A request ends only when the state shows it, since writing the result may fail. */

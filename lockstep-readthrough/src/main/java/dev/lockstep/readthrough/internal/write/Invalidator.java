@@ -27,6 +27,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Invalidates cache keys before a transaction commits, by running the steps of {@link InvalidationState}:
@@ -42,6 +44,8 @@ import org.jspecify.annotations.Nullable;
  * </ol>
  */
 public final class Invalidator {
+
+    private static final Logger log = LoggerFactory.getLogger(Invalidator.class);
 
     private static final long RETRY_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
@@ -155,6 +159,11 @@ public final class Invalidator {
             }
         }
         if (transaction == null && leaseNanos > 0) {
+            warnings.warnOnce(
+                    "Each eviction from the cache {} outside of a transaction waits {} ms for near caches, which another application may have."
+                            + " If your code evicts in a loop, put the loop into one transaction, or remove those near caches",
+                    keyspace,
+                    TimeUnit.NANOSECONDS.toMillis(leaseNanos));
             suspendNearCachesIfInLoop(leaseIds, leaseNanos);
         }
         return leaseNanos;
@@ -170,10 +179,9 @@ public final class Invalidator {
             suspended |= gate.suspendNearCaches(leaseId);
         }
         if (suspended) {
-            warnings.warnOnce(
-                    "A thread evicts from the cache {} in a loop without a transaction, and waits for near caches each time. They are"
-                            + " suspended for {} s in all applications, which read from Redis meanwhile. To avoid that, put the loop into"
-                            + " one transaction",
+            log.info(
+                    "A thread evicts from the cache {} in a loop without a transaction. Its near caches are suspended for {} s in all"
+                            + " applications, which read from Redis meanwhile",
                     keyspace,
                     NearLease.SUSPENSION.toSeconds());
         }
