@@ -44,7 +44,7 @@ final class NearLeaseRequests {
     /** Applies the requested suspensions. A request ends only when the state shows it, since writing the result may fail. */
     GateState suspend(GateState gate) {
         GateState next = gate;
-        for (int leaseId : leaseIdsToSuspend) {
+        for (int leaseId : Set.copyOf(leaseIdsToSuspend)) {
             if (gate.leaseMillis(leaseId) == 0) {
                 leaseIdsToSuspend.remove(leaseId);
             } else {
