@@ -212,6 +212,37 @@ class ReadAvailabilityIT {
         }
     }
 
+    /** The replica still reports its link as up, so nothing shows the client that the primary has restarted. */
+    @Tag("long")
+    @Test
+    void aSlotThatLeavesAnUnreachedPrimaryIsReportedAsARollback() {
+        try (LocalDeployment redis = LocalRedis.cluster()
+                        .replicas(1)
+                        .links(true)
+                        .nodeTimeout(NEVER)
+                        .start();
+                Lockstep first = Lockstep.connect(redis.uri())) {
+            int slot = SlotHash.getSlot("b");
+            LocalServer source = redis.primary(slot);
+            LocalServer target = redis.primary(SlotHash.getSlot("a"));
+            replicate(first.primary(), "b", "1");
+            redis.link(source, redis.replicas(source).get(0)).cut();
+            source.restartEmpty();
+            await().atMost(BOUND)
+                    .ignoreExceptions()
+                    .until(() -> first.primary().sync().exists("b") == 0);
+            redis.clientLink(source).cut();
+
+            try (Lockstep late = Lockstep.builder(redis.uri()).connectLater()) {
+                assertThat(late.replica().sync().get("b")).isEqualTo("1");
+                redis.moveSlots(source, target, List.of(slot)).run();
+
+                assertThat(late.primary().sync().get("b")).isNull();
+                assertThat(late.stats().rollbacks()).isOne();
+            }
+        }
+    }
+
     @Tag("long")
     @Test
     void aReplicasNilCountsOnlyIfNoOtherPrimaryImportsTheSlot() {

@@ -220,7 +220,7 @@ public final class ShardHistory {
 
     /**
      * Reports a rollback to each session that has seen this shard only through a provisional lineage. The primary may have lost that data
-     * before it exported the slot, and the importer cannot show that.
+     * before it exported the slot, and nothing shows that: a replica reports a dead link as up until its timeout.
      */
     public void onSlotExported(ShardHistory importer) {
         if (lineage == null && provisionalLineage != null) {
