@@ -484,7 +484,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
                     + " other rows");
         }
         return leases.suspend(
-                leases.restore(next, leaseId -> snapshot.isNearSuspended(leaseId, nanoClock.getAsLong())));
+                leases.restore(next, leaseId -> snapshot.isLeaseSuspended(leaseId, nanoClock.getAsLong())));
     }
 
     /** The state after a reset: new epoch IDs for all slots. No process trusts the old state, so no delay is needed. */

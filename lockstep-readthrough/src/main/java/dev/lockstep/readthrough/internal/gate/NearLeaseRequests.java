@@ -83,6 +83,7 @@ final class NearLeaseRequests {
     }
 
     private GateState withNewRevision(GateState gate, int leaseId, int millis) {
+        // Forget replaced revisions, since each suspension ends with a new one.
         ownRevisions.retainAll(gate.leases().stream().map(NearLease::revision).toList());
         String revision = uniqueIds.get();
         ownRevisions.add(revision);

@@ -123,9 +123,11 @@ public record GateSnapshot(GateState state, long version, long queriedAtNanos, M
     }
 
     /** Whether a writer's suspension of this cache's near caches still lasts. */
-    public boolean isNearSuspended(int leaseId, long nowNanos) {
+    public boolean isLeaseSuspended(int leaseId, long nowNanos) {
         NearLease lease = state.lease(leaseId);
-        return lease != null && lease.isSuspension() && !isKnownFor(NearLease.SUSPENSION.toNanos(), lease, nowNanos);
+        return lease != null
+                && lease.isSuspension()
+                && !isKnownFor(NearLease.SUSPENSION_DURATION.toNanos(), lease, nowNanos);
     }
 
     private boolean isKnownFor(long durationNanos, NearLease lease, long nowNanos) {

@@ -26,7 +26,7 @@ public record NearLease(int leaseId, String revision, int millis) {
     public static final String PREFIX = "near";
 
     /** How long a process leaves a {@linkplain #suspension suspension} in place before it restores its lease. */
-    public static final Duration SUSPENSION = Duration.ofSeconds(30);
+    public static final Duration SUSPENSION_DURATION = Duration.ofSeconds(30);
 
     private static final String SUSPENSION_REVISION_PREFIX = "suspended";
 

@@ -169,7 +169,7 @@ public final class Invalidator {
         return leaseNanos;
     }
 
-    /** Evictions outside of a transaction cannot share one wait, so a loop would otherwise take a lease for each key. */
+    /** Evictions outside of a transaction cannot share one wait, so a loop would otherwise wait once for each key. */
     private void suspendNearCachesIfInLoop(Set<Integer> leaseIds, long waitedNanos) {
         if (!transactions.loopDetector().recordWait(Thread.currentThread(), waitedNanos, nanoClock.getAsLong())) {
             return;
@@ -183,7 +183,7 @@ public final class Invalidator {
                     "A thread evicts from the cache {} in a loop without a transaction. Its near caches are suspended for {} s in all"
                             + " applications, which read from Redis meanwhile",
                     keyspace,
-                    NearLease.SUSPENSION.toSeconds());
+                    NearLease.SUSPENSION_DURATION.toSeconds());
         }
     }
 

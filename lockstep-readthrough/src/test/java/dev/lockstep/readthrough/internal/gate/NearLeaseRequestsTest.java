@@ -115,9 +115,9 @@ class NearLeaseRequestsTest {
         assertThat(snapshot.nearWaitNanos(17, at(1009))).isEqualTo(LONGEST);
         assertThat(snapshot.nearWaitNanos(17, at(1010))).isZero();
 
-        assertThat(one.restore(suspended, id -> snapshot.isNearSuspended(id, at(30_009))))
+        assertThat(one.restore(suspended, id -> snapshot.isLeaseSuspended(id, at(30_009))))
                 .isSameAs(suspended);
-        assertThat(one.restore(suspended, id -> snapshot.isNearSuspended(id, at(30_010)))
+        assertThat(one.restore(suspended, id -> snapshot.isLeaseSuspended(id, at(30_010)))
                         .leaseMillis(17))
                 .isEqualTo(30);
     }
@@ -125,7 +125,7 @@ class NearLeaseRequestsTest {
     @Test
     void aReleasedLeaseIsNoSuspension() {
         GateState released = one.releaseAll(one.request(GATE, 17, 30));
-        assertThat(GateSnapshot.first(released, 1, at(0), at(10)).isNearSuspended(17, at(20)))
+        assertThat(GateSnapshot.first(released, 1, at(0), at(10)).isLeaseSuspended(17, at(20)))
                 .isFalse();
     }
 }
