@@ -552,6 +552,11 @@ public final class LocalDeployment implements AutoCloseable {
         return serverFactory.reaperPids();
     }
 
+    /** Transfers the reservations of the randomly chosen client ports to the caller, so that they outlast {@link #close}. */
+    List<PortLease> detachPortLeases() {
+        return serverFactory.detachReusableLeases();
+    }
+
     /** Ends every process and removes the folder if it is temporary. */
     @Override
     public void close() {

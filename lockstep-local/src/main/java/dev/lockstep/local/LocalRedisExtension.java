@@ -28,8 +28,9 @@ import org.junit.jupiter.api.extension.ParameterResolver;
  * one standalone server. When a test fails, the ends of the servers' logs are attached to its exception as a suppressed one. Tests may
  * run in parallel.
  *
- * <p>If the static field is in a base class, each subclass gets new and empty servers. They reuse the earlier ports where those are
- * still free, so that a framework that keeps connections from class to class, as Spring does, finds them.
+ * <p>If the static field is in a base class, each subclass gets new and empty servers. They reuse the earlier ports, so that a
+ * framework that keeps connections from class to class, as Spring does, finds them. On Linux, the ports stay reserved between classes.
+ * Elsewhere, a server gets a new port if another program has taken its own.
  */
 public final class LocalRedisExtension
         implements BeforeAllCallback, AfterAllCallback, BeforeEachCallback, AfterEachCallback, ParameterResolver {
@@ -43,6 +44,9 @@ public final class LocalRedisExtension
     private int activeClasses;
 
     private Map<String, Integer> previousPorts = Map.of();
+    /** Keeps concurrent tests off {@link #previousPorts}. No callback marks the last class, so the last leases end with the JVM. */
+    private List<PortLease> retainedLeases = List.of();
+
     private @Nullable LocalDeployment deployment;
 
     /** The deployments of {@link #freshForEachTest}, by test. Several may run at the same time. */
@@ -207,15 +211,20 @@ public final class LocalRedisExtension
 
     @Override
     public synchronized void afterAll(ExtensionContext context) {
-        if (--activeClasses == 0) {
+        if (--activeClasses == 0 && deployment != null && !keptForWholeRun) {
+            retainPorts(deployment);
             stop();
         }
     }
 
+    private void retainPorts(LocalDeployment ending) {
+        previousPorts = ending.servers().stream().collect(Collectors.toMap(LocalServer::name, LocalServer::port));
+        retainedLeases.forEach(PortLease::close);
+        retainedLeases = ending.detachPortLeases();
+    }
+
     private void stop() {
         if (deployment != null && !keptForWholeRun) {
-            previousPorts =
-                    deployment.servers().stream().collect(Collectors.toMap(LocalServer::name, LocalServer::port));
             deployment.close();
             deployment = null;
         }

@@ -5,6 +5,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
+import java.util.function.IntUnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,6 +25,8 @@ final class ServerFactory implements AutoCloseable {
     private final ProcessReaper reaper;
 
     private final List<PortLease> leases = new CopyOnWriteArrayList<>();
+    /** The announced data ports that were not configured, and that a later deployment may reuse. */
+    private final List<Integer> reusablePorts = new CopyOnWriteArrayList<>();
     /** The proxies that inject network faults; null if the deployment runs without proxies. */
     private final @Nullable Network network;
 
@@ -104,6 +107,9 @@ final class ServerFactory implements AutoCloseable {
     private LocalServer newServer(String name, int fixedPort, Function<Ports, ServerConfig> confForPorts) {
         boolean sentinel = name.startsWith("sentinel");
         Ports ports = allocatePorts(name, fixedPort);
+        if (fixedPort == 0) {
+            reusablePorts.add(ports.announced());
+        }
         Login login = sentinel ? settings.sentinelLogin() : settings.login();
         // The endpoint holds the connection settings for this JVM's own commands to the server.
         Endpoint endpoint =
@@ -124,13 +130,13 @@ final class ServerFactory implements AutoCloseable {
     private Ports allocatePorts(String name, int fixedPort) {
         // Before Redis 7.0, the cluster bus always listens at a fixed offset from the data port.
         if (settings.isCluster() && binary.isBefore7()) {
-            int direct = leaseWithBus(network == null ? fixedPort : 0);
+            int direct = network == null ? leaseAnnounced(name, fixedPort, this::leaseWithBus) : leaseWithBus(0);
             int directBus = direct + PortLease.BUS_PORT_OFFSET;
             return network == null
                     ? new Ports(direct, direct, directBus, directBus)
-                    : new Ports(lease(fixedPort), direct, lease(0), directBus);
+                    : new Ports(leaseAnnounced(name, fixedPort, this::lease), direct, lease(0), directBus);
         }
-        int announced = fixedPort == 0 ? leasePreviousPort(name) : lease(fixedPort);
+        int announced = leaseAnnounced(name, fixedPort, this::lease);
         int direct = network == null ? announced : lease(0);
         if (!settings.isCluster()) {
             return new Ports(announced, direct, 0, 0);
@@ -139,17 +145,26 @@ final class ServerFactory implements AutoCloseable {
         return new Ports(announced, direct, announcedBus, network == null ? announcedBus : lease(0));
     }
 
-    /** Reserves the port that the server of this name had in an earlier deployment, if possible, and otherwise any free port. */
-    private int leasePreviousPort(String name) {
+    /** Reserves the fixed port. For 0, prefers the port that the server of this name had in an earlier deployment. */
+    private int leaseAnnounced(String name, int fixedPort, IntUnaryOperator leaser) {
         Integer previousPort = settings.previousPorts.remove(name);
-        if (previousPort != null) {
+        if (fixedPort == 0 && previousPort != null) {
             try {
-                return lease(previousPort);
+                return leaser.applyAsInt(previousPort);
             } catch (LocalRedisException e) {
                 LOG.debug("{} gets another port than the one before it", name, e);
             }
         }
-        return lease(0);
+        return leaser.applyAsInt(fixedPort);
+    }
+
+    /** Removes and returns the leases of {@link #reusablePorts}. */
+    List<PortLease> detachReusableLeases() {
+        List<PortLease> detached = leases.stream()
+                .filter(lease -> reusablePorts.contains(lease.port()))
+                .toList();
+        leases.removeAll(detached);
+        return detached;
     }
 
     private int leaseWithBus(int fixedPort) {

@@ -1,9 +1,14 @@
 package dev.lockstep.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.fail;
+import static org.junit.jupiter.api.Assumptions.assumingThat;
 import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass;
 
+import java.net.BindException;
+import java.net.ConnectException;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -12,9 +17,11 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.parallel.Execution;
@@ -32,7 +39,7 @@ class LocalRedisExtensionIT {
     private static final Map<String, Path> SEEN = new ConcurrentHashMap<>();
 
     /** The names and ports of the servers that each example class has seen. */
-    private static final Map<String, String> PLACES = new ConcurrentHashMap<>();
+    private static final Map<String, Map<String, Integer>> PORTS = new ConcurrentHashMap<>();
 
     @ExtendWith(LocalRedisExtension.class)
     static class Failing {
@@ -121,7 +128,9 @@ class LocalRedisExtensionIT {
             deployment.primary().command("SET", "foo", "bar");
             String name = getClass().getSimpleName();
             SEEN.put(name, deployment.directory());
-            PLACES.put(name, deployment.servers().toString());
+            PORTS.put(
+                    name,
+                    deployment.servers().stream().collect(Collectors.toMap(LocalServer::name, LocalServer::port)));
         }
     }
 
@@ -172,9 +181,26 @@ class LocalRedisExtensionIT {
     @Test
     void theNextClassOfABaseClassFindsNewServersOnTheSamePorts() {
         assertThat(failuresOf(One.class)).isEmpty();
+        assumingThat(
+                OS.LINUX.isCurrentOs(),
+                () -> assertThat(PORTS.get("One")).hasSize(5).allSatisfy(LocalRedisExtensionIT::assertReserved));
         assertThat(failuresOf(Other.class)).isEmpty();
         assertThat(SEEN.get("Other")).isNotEqualTo(SEEN.get("One"));
-        assertThat(PLACES.get("Other")).isEqualTo(PLACES.get("One"));
+        assertThat(PORTS.get("Other")).isEqualTo(PORTS.get("One"));
+    }
+
+    /** Asserts that nothing listens on the port, and that the search of a concurrent test for a free port skips it. */
+    private static void assertReserved(String server, int port) {
+        assertThatThrownBy(() -> new Socket("127.0.0.1", port).close(), server).isInstanceOf(ConnectException.class);
+        assertThatThrownBy(
+                        () -> {
+                            try (Socket competitor = new Socket()) {
+                                competitor.setReuseAddress(false);
+                                competitor.bind(PortLease.loopback(port));
+                            }
+                        },
+                        server)
+                .isInstanceOf(BindException.class);
     }
 
     @Test
