@@ -272,6 +272,36 @@ class ReadAvailabilityIT {
     }
 
     @Tag("long")
+    @ParameterizedTest(name = "the client reaches the primary during the move: {0}")
+    @ValueSource(booleans = {false, true})
+    void aSlotThatTheReplicasLackHoldsBackOnlyItsOwnKeys(boolean reachable) {
+        try (LocalDeployment redis =
+                        LocalRedis.cluster().links(true).nodeTimeout(NEVER).start();
+                Lockstep cache = Lockstep.connect(redis.uri())) {
+            int slot = SlotHash.getSlot("b");
+            LocalServer target = redis.primary(SlotHash.getSlot("a"));
+            replicate(cache.session(), "a", "1");
+            replicate(cache.session(), "b", "2");
+            redis.link(target, redis.replicas(target).get(0)).cut();
+            if (!reachable) {
+                redis.clientLink(target).cut();
+            }
+            assertThat(redis.moveSlots(redis.primary(slot), target, List.of(slot))
+                            .run())
+                    .isTrue();
+            if (reachable) {
+                assertThat(cache.primary().sync().get("b")).isEqualTo("2");
+                target.kill();
+            }
+
+            assertWaits(cache.session(), "b");
+            for (View<String, String> view : views(cache)) {
+                assertThat(view.sync().get("a")).isEqualTo("1");
+            }
+        }
+    }
+
+    @Tag("long")
     @Test
     void aTokenCostsOnlyTheShardsThatItsSessionUses() {
         try (LocalDeployment redis = LocalRedis.cluster().nodeTimeout(NEVER).start();

@@ -11,7 +11,7 @@ import java.util.Set;
  * Judges promise 21 for one client: a read must not stay open while a replica could answer it within the other promises. It sees the
  * servers and the client's traffic, but nothing inside the client.
  *
- * <p>It judges only where the answer is certain: the replica has the primary's whole stream, and no slot has moved.
+ * <p>It judges only where the answer is certain: the replica has the primary's whole stream, and the key's slot has not moved.
  */
 final class Availability {
 
@@ -108,7 +108,7 @@ final class Availability {
 
     private boolean isAnswerable(Operation read, String key) {
         Server primary = servers.primaries[servers.cluster ? servers.owners[Servers.slotOf(key)] : 0];
-        return servers.moved.isEmpty()
+        return isUnaffectedByMoves(read, key, primary)
                 && !servers.wasDown
                 && !client.isBehind()
                 && knownHistories.contains(primary.history)
@@ -118,6 +118,12 @@ final class Availability {
                 && knowsRequiredPosition(read, key, primary.shard)
                 && servers.ofShard(primary.shard).stream().anyMatch(replica -> isComplete(replica, primary))
                 && (!servers.cluster || primary.value(key) != null || canRuleOutMigration(primary));
+    }
+
+    /** After any move, a token's positions may not match the shards, and an absent key may be in a slot that has left and returned. */
+    private boolean isUnaffectedByMoves(Operation read, String key, Server primary) {
+        return servers.moved.isEmpty()
+                || (!servers.moved.get(Servers.slotOf(key)) && !read.sight.hasToken && primary.value(key) != null);
     }
 
     private boolean followsOwnWrite(Operation read, String key) {

@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
 public final class MigratedKeys {
 
     /** Long enough for the topology to show the slot's new owner. */
-    private static final long RETENTION_NANOS = TimeUnit.SECONDS.toNanos(10);
+    static final long RETENTION_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private record Entry(int slot, int bucket) {}
 

@@ -61,6 +61,8 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
     private final AtomicReferenceArray<Cell> cells;
     private final AtomicReference<@Nullable TokenCheck> tokenCheck = new AtomicReference<>();
     private volatile boolean rolledBack;
+    /** When the session imported a token whose slots differ from the client's; null if it never did. */
+    private volatile @Nullable Long slotMismatchAtNanos;
 
     ReadFloor(SessionFloors owner, ShardHistory shard) {
         this.owner = owner;
@@ -127,6 +129,20 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
         Lineage lineage = shard.lineageForReads();
         return check.requiresPrimaryPosition
                 || (check.claimed != null && (lineage == null || !lineage.contains(check.claimed)));
+    }
+
+    /**
+     * Records that an imported token assigns slots differently than this client. The session may have written a key in another shard, while
+     * a replica of this one serves a lagging copy (see {@link MigratedKeys}).
+     */
+    public void onSlotMismatch(long nowNanos) {
+        slotMismatchAtNanos = nowNanos;
+    }
+
+    /** Whether the client's slot table may still be older than that of the session's token. */
+    public boolean hasRecentSlotMismatch(long nowNanos) {
+        Long mismatchAtNanos = slotMismatchAtNanos;
+        return mismatchAtNanos != null && nowNanos - mismatchAtNanos <= MigratedKeys.RETENTION_NANOS;
     }
 
     public boolean hasUncheckedToken() {
@@ -198,6 +214,12 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
             raise(allKeysIndex, lineage.start());
         }
         notifyRollback(null, lineage == null ? "" : lineage.history());
+    }
+
+    /** Reports a rollback under this shard's name. With {@code OnRollback.FAIL}, the session's next read of any shard fails. */
+    public void reportRollbackOfUnknownShard() {
+        reportRollback();
+        owner.unknownShardRolledBack = getAndClearRollback();
     }
 
     /** Makes the next read with {@code OnRollback.FAIL} fail, without a report to the listeners. */
@@ -324,10 +346,11 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
 
     /** Whether there was a rollback since the last call of this method. */
     public boolean getAndClearRollback() {
-        if (!rolledBack) {
+        if (!rolledBack && !owner.unknownShardRolledBack) {
             return false;
         }
         rolledBack = false;
+        owner.unknownShardRolledBack = false;
         return true;
     }
 }

@@ -27,6 +27,8 @@ public final class SessionFloors {
     public final PendingWrites pendingWrites = new PendingWrites();
 
     final RollbackListener listener;
+    /** Whether a rollback that cannot be attributed to a shard has yet to fail a read. */
+    volatile boolean unknownShardRolledBack;
     /** The shared floors, if this session's writes must also raise them and its reads must also respect them; null otherwise. */
     private final @Nullable SessionFloors joined;
 

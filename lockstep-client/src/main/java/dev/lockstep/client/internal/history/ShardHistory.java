@@ -9,9 +9,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.WeakHashMap;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,6 +27,8 @@ public final class ShardHistory {
     public final UnknownHistories unknownHistories = new UnknownHistories();
 
     public final MigratedKeys migratedKeys = new MigratedKeys();
+
+    public final ReplicaFloor replicaFloor = new ReplicaFloor(this::fate);
 
     private final String name;
     /** The known parent of each replication ID, and the offset at which the two diverged. */
@@ -51,15 +51,6 @@ public final class ShardHistory {
 
     /** The primary whose lineage this is. */
     private volatile @Nullable NodeAddress connectedPrimary;
-
-    /** A replica below this mark may lack keys of the most recently imported slot. */
-    private final AtomicReference<@Nullable PositionMark> slotImportMark = new AtomicReference<>();
-
-    /**
-     * A replica below this mark may still have keys that a repair (the deletion of keys with lost writes) has removed, or may lack data
-     * that was read from a demoted primary.
-     */
-    private final AtomicReference<@Nullable PositionMark> requiredMark = new AtomicReference<>();
 
     /** True from a lineage change until its lost writes are known. */
     private volatile boolean detectingLosses;
@@ -213,11 +204,6 @@ public final class ShardHistory {
         }
     }
 
-    /** Records that the shard has imported a slot. Replicas must reach this mark to have the slot's keys. */
-    public void onSlotImported(PositionMark currentMark) {
-        slotImportMark.accumulateAndGet(currentMark, ShardHistory::later);
-    }
-
     /**
      * Reports a rollback to each session that has seen this shard only through a provisional lineage. The primary may have lost that data
      * before it exported the slot, and nothing shows that: a replica reports a dead link as up until its timeout.
@@ -240,43 +226,8 @@ public final class ShardHistory {
     }
 
     public void endRepair(PositionMark currentMark) {
-        raiseReplicaFloor(currentMark);
+        replicaFloor.raise(currentMark);
         repairing = false;
-    }
-
-    public void raiseReplicaFloor(PositionMark mark) {
-        requiredMark.accumulateAndGet(mark, ShardHistory::later);
-    }
-
-    /**
-     * Replaces each mark of the replica floor that no replica can ever reach: its position is unknown because the primary refused INFO, or
-     * is no longer in the lineage although the connection stayed open.
-     */
-    public void replaceUnreachableMarks(Supplier<PositionMark> currentMark) {
-        if (isUnreachable(slotImportMark.get())) {
-            onSlotImported(currentMark.get());
-        }
-        if (isUnreachable(requiredMark.get())) {
-            raiseReplicaFloor(currentMark.get());
-        }
-    }
-
-    private boolean isUnreachable(@Nullable PositionMark mark) {
-        if (mark == null || !mark.isResolved()) {
-            return false;
-        }
-        Position position = mark.position();
-        return position == null || fate(position) != HistoryGraph.Fate.SURVIVED;
-    }
-
-    /** The mark that a replica must have reached for any read with a consistency guarantee; null if there is none. */
-    @Nullable
-    public PositionMark replicaFloor() {
-        return later(slotImportMark.get(), requiredMark.get());
-    }
-
-    private static @Nullable PositionMark later(@Nullable PositionMark one, @Nullable PositionMark other) {
-        return one == null || (other != null && other.isAfter(one)) ? other : one;
     }
 
     /**
@@ -287,14 +238,7 @@ public final class ShardHistory {
      */
     public boolean onPrimaryConnected(NodeAddress primary, PositionMark currentMark) {
         connectedPrimary = primary;
-        boolean lost = isUnreachable(slotImportMark.get());
-        if (slotImportMark.get() != null) {
-            onSlotImported(currentMark);
-        }
-        if (requiredMark.get() != null) {
-            raiseReplicaFloor(currentMark);
-        }
-        return lost;
+        return replicaFloor.onPrimaryConnected(currentMark);
     }
 
     ReadFloor register(ReadFloor floor) {

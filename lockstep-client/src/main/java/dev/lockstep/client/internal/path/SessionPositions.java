@@ -77,7 +77,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
             Position position = floor.requiredPosition(KeyBuckets.ALL);
             // The replica floor is the position that any replica of the shard needs, for example to have the keys of
             // an imported slot.
-            PositionMark replicaFloor = shard.history.replicaFloor();
+            PositionMark replicaFloor = shard.history.replicaFloor.forAllSlots();
             if (position != null && replicaFloor != null) {
                 if (mayWait) {
                     awaitResolved(shard, replicaFloor);
@@ -194,6 +194,9 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
             } else if (routes.isCluster() && !othersUnseen) {
                 floors.forShard(shard.history).deferTokenCheck(/* requiresPrimaryPosition= */ true, core.nowNanos());
                 unmatchedShards.add(shard);
+                if (!unmatchedPositions.isEmpty()) {
+                    floors.forShard(shard.history).onSlotMismatch(core.nowNanos());
+                }
             }
         }
         if (!unmatchedShards.isEmpty()) {
@@ -230,7 +233,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
      * Reports a rollback if no shard contains it.
      */
     private void importUnmatched(Position position, List<ShardRoute> shards) {
-        ShardRoute rollbackShard = shards.get(0);
+        ShardRoute rollbackShard = null;
         for (ShardRoute shard : shards) {
             Fate fate = shard.history.fate(position);
             if (fate == Fate.SURVIVED) {
@@ -239,6 +242,10 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
             }
             rollbackShard = fate == Fate.LOST ? shard : rollbackShard;
         }
-        floors.forShard(rollbackShard.history).reportRollback();
+        if (rollbackShard != null) {
+            floors.forShard(rollbackShard.history).reportRollback();
+        } else {
+            floors.forShard(shards.get(0).history).reportRollbackOfUnknownShard();
+        }
     }
 }

@@ -161,7 +161,7 @@ final class LastPrimary {
             // A demoted primary may have answered the last reads as a replica, and so with the next primary's writes.
             // Replicas must therefore reach the new primary's current position before they serve consistent reads.
             if (marksMayBeTooLow || finalPosition != null) {
-                history.raiseReplicaFloor(currentMark);
+                history.replicaFloor.raise(currentMark);
             }
         }
 

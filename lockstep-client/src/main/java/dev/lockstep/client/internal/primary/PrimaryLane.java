@@ -385,7 +385,7 @@ public final class PrimaryLane {
             }
             if (showsDemotion) {
                 // The last reads may have seen the next primary's writes, so replicas must catch up with that primary.
-                shard.history.raiseReplicaFloor(lastPrimary.addNextPrimaryMark(markBetweenLinks()));
+                shard.history.replicaFloor.raise(lastPrimary.addNextPrimaryMark(markBetweenLinks()));
                 if (transition(Event.DEMOTED) == Action.RETIRE) {
                     log.info("{} of shard {} is no longer a primary", source.address, shard.name());
                 }
@@ -394,7 +394,7 @@ public final class PrimaryLane {
             previous = lastPrimary.updateInfo(info);
         }
         owner.onPrimaryInfo(previous, info);
-        shard.history.replaceUnreachableMarks(this::currentMark);
+        shard.history.replicaFloor.replaceUnreachableMarks(this::currentMark);
         if (!isolated) {
             shard.history.samples().add(requestedAtNanos, info.position());
         }

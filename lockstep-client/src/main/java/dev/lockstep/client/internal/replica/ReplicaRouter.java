@@ -6,6 +6,7 @@ import dev.lockstep.client.internal.call.Freshness;
 import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.history.Lineage;
 import dev.lockstep.client.internal.history.PositionMark;
+import dev.lockstep.client.internal.history.ReplicaFloor;
 import dev.lockstep.client.internal.history.SessionFloors;
 import dev.lockstep.client.internal.link.CallRouter;
 import dev.lockstep.client.internal.link.NodeLink;
@@ -243,10 +244,16 @@ public final class ReplicaRouter {
 
     /**
      * Whether a replica's reply could conceal that one of the keys has migrated to another shard. That applies to multi-key commands in a
-     * cluster, except MGET, whose reply has a nil for each missing key.
+     * cluster, except MGET, whose reply has a nil for each missing key. It also applies while the session's token suggests that the client's
+     * slot table is outdated.
      */
     boolean mayConcealMigratedKeys(Call call) {
-        return shard.isCluster && !call.traits.singleKey() && call.command.getType() != CommandType.MGET;
+        if (!shard.isCluster) {
+            return false;
+        }
+        return (!call.traits.singleKey() && call.command.getType() != CommandType.MGET)
+                || (call.policy.freshness().level() == Freshness.Level.SESSION
+                        && call.floor(shard.history).hasRecentSlotMismatch(call.invokedAtNanos));
     }
 
     /** Whether the primary is up, and the read is of a kind that replicas answer only while it is down. */
@@ -296,14 +303,15 @@ public final class ReplicaRouter {
 
     /**
      * Sets the position that a replica needs for the read. That is the higher of the position for its consistency level and the shard's
-     * replica floor, which covers the last slot import and the last repair (deletion of keys with lost writes).
+     * replica floor, which covers slot imports and the last repair (deletion of keys with lost writes).
      *
      * @return null on success; otherwise the mark that must be resolved first, or {@code PositionMark.UNKNOWN} if there is no mark to wait
      *     for
      */
     private @Nullable PositionMark resolveRequiredPosition(Call call) {
         Position required;
-        if (call.policy.freshness().level() == Freshness.Level.BOUNDED) {
+        boolean bounded = call.policy.freshness().level() == Freshness.Level.BOUNDED;
+        if (bounded) {
             required = positionForStalenessBound(call);
             if (required == null) {
                 return PositionMark.UNKNOWN;
@@ -319,12 +327,28 @@ public final class ReplicaRouter {
         if (shard.history.isRepairing()) {
             return PositionMark.UNKNOWN;
         }
-        PositionMark replicaFloor = shard.history.replicaFloor();
+        // A session that has used a slot elsewhere has seen a redirect, but other clients' writes there leave no trace.
+        PositionMark replicaFloor = replicaFloor(call, /* coversUnseenMoves= */ bounded);
         if (replicaFloor != null && replicaFloor.position() == null) {
             return replicaFloor;
         }
         call.requiredPosition = replicaFloor == null ? required : shard.history.max(required, replicaFloor.position());
         return null;
+    }
+
+    /**
+     * The replica floor for the read. If the floor of all slots depends on a primary that may not answer, only the read's slot counts.
+     *
+     * @param coversUnseenMoves see {@link ReplicaFloor#forSlot}
+     */
+    @Nullable
+    PositionMark replicaFloor(Call call, boolean coversUnseenMoves) {
+        ReplicaFloor floor = shard.history.replicaFloor;
+        PositionMark allSlots = floor.forAllSlots();
+        boolean attainable = allSlots == null || (allSlots.position() != null && isPrimaryOpen());
+        return attainable || call.slot < 0 || call.buckets.isAll()
+                ? allSlots
+                : floor.forSlot(call.slot, coversUnseenMoves);
     }
 
     /** A position that includes every write older than the read's staleness bound; null if no sample of the primary is recent enough. */

@@ -228,7 +228,7 @@ public final class RoutingTable {
 
     /** Called just before a handoff releases its calls to a shard other than the slot's former owner. */
     void reassign(SlotHandoff handoff, ShardRoute next) {
-        next.onSlotImported(handoff.source == null);
+        next.onSlotImported(handoff.slot, handoff.source == null);
         if (handoff.source != null) {
             next.lostWrites.onSlotImported(handoff.source.lostWrites);
             handoff.source.history.onSlotExported(next.history);

@@ -335,10 +335,10 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
      *
      * @param initial whether the client knows of no earlier owner
      */
-    void onSlotImported(boolean initial) {
+    void onSlotImported(int slot, boolean initial) {
         // A client that has just started has seen no key elsewhere, so its reads need not wait for its first link.
         if (!initial || history.lineage() != null) {
-            history.onSlotImported(primary.currentMark());
+            history.replicaFloor.onSlotImported(slot, primary.currentMark());
         }
     }
 
@@ -355,8 +355,7 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         }
         if (context.isCluster && shard.epoch() != configEpoch) {
             if (history.lineageForReads() != null) {
-                history.raiseReplicaFloor(
-                        primary.currentMark()); // a slot may have left and returned between two topologies
+                history.replicaFloor.onEpochChanged(primary.currentMark());
             }
             configEpoch = shard.epoch();
         }
@@ -412,8 +411,8 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         if (history.onPrimaryConnected(link.address, currentMark)) {
             routes.reportImportLoss(this);
         }
-        if (context.isCluster && history.replicaFloor() == null) {
-            history.onSlotImported(currentMark); // the initial slots
+        if (context.isCluster) {
+            history.replicaFloor.coverInitialSlots(currentMark);
         }
         String serverId = link.identity.serverId();
         blocking.onPrimaryConnected(serverId);

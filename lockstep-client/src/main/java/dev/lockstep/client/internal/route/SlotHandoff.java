@@ -15,7 +15,7 @@ final class SlotHandoff implements CallDestination {
      * 2. Every thread that had read the old entry submits its call to the old owner (DispatchBarrier).
      * 3. The old owner returns its queued calls of the slot, and its sent calls are answered or come back (SlotDrain).
      * 4. Once the new owner is known, the calls go there: first those that came back, then those that waited here. Its replicas may answer
-     * only once they have all keys of the slot (ShardHistory.onSlotImported).
+     * only once they have all keys of the slot (ReplicaFloor.onSlotImported).
      *
      * After TRYAGAIN and CLUSTERDOWN, calls also pass through a handoff, which leads back to the same owner after a pause. */
 
