@@ -232,15 +232,11 @@ class SlotMoveIT {
             }
             assertThat(other.stats().rollbacks()).isZero();
 
-            // The token's slots could be newer than the client's, but those of the next token match.
+            // A user who only reads keeps the old token, and must still reach the replicas.
             redis.link(to, replica).heal();
-            Session continued = other.newSession(token);
             long replicaReads = other.stats().replicaReads();
-            assertThat(continued.replica().sync().get(key)).isEqualTo("1");
-            assertThat(other.stats().replicaReads()).isEqualTo(replicaReads);
-            SessionToken next = continued.token();
             await().atMost(Duration.ofSeconds(30)).untilAsserted(() -> {
-                assertThat(other.newSession(next).replica().sync().get(key)).isEqualTo("1");
+                assertThat(other.newSession(token).replica().sync().get(key)).isEqualTo("1");
                 assertThat(other.stats().replicaReads()).isGreaterThan(replicaReads);
             });
         }

@@ -25,7 +25,7 @@ final class ServerFactory implements AutoCloseable {
     private final ProcessReaper reaper;
 
     private final List<PortLease> leases = new CopyOnWriteArrayList<>();
-    /** The announced data ports that were not configured, and that a later deployment may reuse. */
+    /** The announced ports that were not configured, and that a later deployment may reuse. */
     private final List<Integer> reusablePorts = new CopyOnWriteArrayList<>();
     /** The proxies that inject network faults; null if the deployment runs without proxies. */
     private final @Nullable Network network;
@@ -109,6 +109,9 @@ final class ServerFactory implements AutoCloseable {
         Ports ports = allocatePorts(name, fixedPort);
         if (fixedPort == 0) {
             reusablePorts.add(ports.announced());
+            if (binary.isBefore7()) {
+                reusablePorts.add(ports.announcedBus()); // the data port is usable only together with it
+            }
         }
         Login login = sentinel ? settings.sentinelLogin() : settings.login();
         // The endpoint holds the connection settings for this JVM's own commands to the server.

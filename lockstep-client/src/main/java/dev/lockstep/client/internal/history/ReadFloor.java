@@ -61,7 +61,7 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
     private final AtomicReferenceArray<Cell> cells;
     private final AtomicReference<@Nullable TokenCheck> tokenCheck = new AtomicReference<>();
     private volatile boolean rolledBack;
-    /** When the session imported a token whose slots differ from the client's; null if it never did. */
+    /** When the session imported a token that may know of a newer slot assignment; null if it never did. */
     private volatile @Nullable Long slotMismatchAtNanos;
 
     ReadFloor(SessionFloors owner, ShardHistory shard) {
@@ -132,7 +132,7 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
     }
 
     /**
-     * Records that an imported token assigns slots differently than this client. The session may have written a key in another shard, while
+     * Records that an imported token may know of a slot move that this client has missed. The session may have written a key in another shard, while
      * a replica of this one serves a lagging copy (see {@link MigratedKeys}).
      */
     public void onSlotMismatch(long nowNanos) {
@@ -218,8 +218,9 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
 
     /** Reports a rollback under this shard's name. With {@code OnRollback.FAIL}, the session's next read of any shard fails. */
     public void reportRollbackOfUnknownShard() {
-        reportRollback();
-        owner.unknownShardRolledBack = getAndClearRollback();
+        Lineage lineage = shard.lineage();
+        owner.flagUnknownShardRollback();
+        owner.listener.onRollback(shard.name(), null, lineage == null ? "" : lineage.history());
     }
 
     /** Makes the next read with {@code OnRollback.FAIL} fail, without a report to the listeners. */
@@ -346,11 +347,10 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
 
     /** Whether there was a rollback since the last call of this method. */
     public boolean getAndClearRollback() {
-        if (!rolledBack && !owner.unknownShardRolledBack) {
+        if (!rolledBack) {
             return false;
         }
         rolledBack = false;
-        owner.unknownShardRolledBack = false;
         return true;
     }
 }

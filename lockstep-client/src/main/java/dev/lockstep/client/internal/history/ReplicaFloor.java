@@ -4,6 +4,7 @@ import dev.lockstep.topology.HistoryGraph.Fate;
 import dev.lockstep.topology.Position;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
@@ -33,6 +34,9 @@ public final class ReplicaFloor {
     /** A replica below this mark may lack keys of a slot that has left and returned between two topologies. */
     private final AtomicReference<@Nullable PositionMark> epochMark = new AtomicReference<>();
 
+    /** The slots for which the shard has replied with ASK. This client may have written to them in another shard. */
+    private final Set<Integer> redirectedSlots = ConcurrentHashMap.newKeySet();
+
     ReplicaFloor(Function<Position, Fate> fateOf) {
         this.fateOf = fateOf;
     }
@@ -52,7 +56,8 @@ public final class ReplicaFloor {
         if (isUnreachable(importMark)) {
             importMark = lastImportMark.get(); // it is later, and is replaced when it becomes unreachable
         }
-        return later(later(importMark, coversUnseenMoves ? epochMark.get() : null), requiredMark.get());
+        boolean needsEpochMark = coversUnseenMoves || redirectedSlots.contains(slot);
+        return later(later(importMark, needsEpochMark ? epochMark.get() : null), requiredMark.get());
     }
 
     /** Raises the floor of all slots. */
@@ -63,6 +68,10 @@ public final class ReplicaFloor {
     public void onSlotImported(int slot, PositionMark currentMark) {
         raise(lastImportMark, currentMark);
         importMarksBySlot.merge(slot, currentMark, ReplicaFloor::later);
+    }
+
+    public void onAskRedirect(int slot) {
+        redirectedSlots.add(slot);
     }
 
     /** Treats all slots as imported, since they may have arrived just before the client's first connection. */

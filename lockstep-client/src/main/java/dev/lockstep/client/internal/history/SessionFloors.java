@@ -27,8 +27,6 @@ public final class SessionFloors {
     public final PendingWrites pendingWrites = new PendingWrites();
 
     final RollbackListener listener;
-    /** Whether a rollback that cannot be attributed to a shard has yet to fail a read. */
-    volatile boolean unknownShardRolledBack;
     /** The shared floors, if this session's writes must also raise them and its reads must also respect them; null otherwise. */
     private final @Nullable SessionFloors joined;
 
@@ -36,6 +34,8 @@ public final class SessionFloors {
     private final Map<ShardHistory, ReadFloor> byShard = new ConcurrentHashMap<>();
     private volatile boolean written;
     private volatile boolean tracksPositions;
+    private volatile boolean importedToken;
+    private volatile boolean unknownShardRolledBack;
 
     /** Creates the floors that the client's default views share. */
     public static SessionFloors shared(RollbackListener listener) {
@@ -104,6 +104,27 @@ public final class SessionFloors {
 
     public boolean hasWritten() {
         return written;
+    }
+
+    public void onTokenImported() {
+        importedToken = true;
+    }
+
+    public boolean hasImportedToken() {
+        return importedToken;
+    }
+
+    /** Makes the next read with {@code OnRollback.FAIL} fail in any shard, for a rollback that cannot be attributed to one. */
+    public void flagUnknownShardRollback() {
+        unknownShardRolledBack = true;
+    }
+
+    public boolean getAndClearUnknownShardRollback() {
+        if (!unknownShardRolledBack) {
+            return false;
+        }
+        unknownShardRolledBack = false;
+        return true;
     }
 
     /** A mark whose position must be known before a replica may answer a read of the keys; null if there is none. */

@@ -166,6 +166,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
 
     /** Raises the floors to what another session had seen. */
     public void importPositions(Map<String, Position> positionsByLabel) {
+        floors.onTokenImported();
         RoutingTable routes = core.routes;
         // Until the first primary is found (topology version 0), a single server may still turn out to be a cluster
         // node.
@@ -182,6 +183,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         labels.forEach(unmatchedPositions::remove);
         boolean othersUnseen =
                 unmatchedPositions.remove(SlotLabels.OTHERS_UNSEEN) != null && unmatchedPositions.isEmpty();
+        boolean mayHaveMissedMove = unmatchedPositions.values().stream().anyMatch(this::isNewerThanTopology);
         List<ShardRoute> unmatchedShards = new ArrayList<>();
         for (int i = 0; i < shards.size(); i++) {
             ShardRoute shard = shards.get(i);
@@ -194,7 +196,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
             } else if (routes.isCluster() && !othersUnseen) {
                 floors.forShard(shard.history).deferTokenCheck(/* requiresPrimaryPosition= */ true, core.nowNanos());
                 unmatchedShards.add(shard);
-                if (!unmatchedPositions.isEmpty()) {
+                if (mayHaveMissedMove) {
                     floors.forShard(shard.history).onSlotMismatch(core.nowNanos());
                 }
             }
@@ -202,6 +204,16 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         if (!unmatchedShards.isEmpty()) {
             unmatchedPositions.values().forEach(position -> importUnmatched(position, unmatchedShards));
         }
+    }
+
+    /** Whether a primary has reached this position only after the topology's last probe. Each periodic probe also reads its slots. */
+    private boolean isNewerThanTopology(Position position) {
+        return core.environment.topology().current().shards().stream()
+                .map(Shard::primary)
+                .map(primary -> primary == null ? null : primary.position())
+                .anyMatch(probed -> probed != null
+                        && probed.history().equals(position.history())
+                        && probed.offset() < position.offset());
     }
 
     private void raiseFloor(Position position, ShardRoute shard) {

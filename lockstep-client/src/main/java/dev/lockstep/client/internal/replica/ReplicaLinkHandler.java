@@ -167,7 +167,8 @@ final class ReplicaLinkHandler implements NodeLink.Handler, Attempt.Callback {
             } else if (call.slot >= 0
                     && (attempt.mayIndicateMissingKey()
                             || router.mayConcealMigratedKeys(call)
-                            || shard.history.migratedKeys.containsAny(call.slot, call.buckets))) {
+                            || shard.history.migratedKeys.containsAny(call.slot, call.buckets)
+                            || call.floor(shard.history).hasRecentSlotMismatch(call.invokedAtNanos))) {
                 // In a cluster, an empty reply or the result of a multi-key command may be due to a key that has
                 // migrated.
                 ruleOutMigration(attempt, call, batch.lowerBound);

@@ -244,16 +244,10 @@ public final class ReplicaRouter {
 
     /**
      * Whether a replica's reply could conceal that one of the keys has migrated to another shard. That applies to multi-key commands in a
-     * cluster, except MGET, whose reply has a nil for each missing key. It also applies while the session's token suggests that the client's
-     * slot table is outdated.
+     * cluster, except MGET, whose reply has a nil for each missing key.
      */
     boolean mayConcealMigratedKeys(Call call) {
-        if (!shard.isCluster) {
-            return false;
-        }
-        return (!call.traits.singleKey() && call.command.getType() != CommandType.MGET)
-                || (call.policy.freshness().level() == Freshness.Level.SESSION
-                        && call.floor(shard.history).hasRecentSlotMismatch(call.invokedAtNanos));
+        return shard.isCluster && !call.traits.singleKey() && call.command.getType() != CommandType.MGET;
     }
 
     /** Whether the primary is up, and the read is of a kind that replicas answer only while it is down. */
@@ -327,8 +321,9 @@ public final class ReplicaRouter {
         if (shard.history.isRepairing()) {
             return PositionMark.UNKNOWN;
         }
-        // A session that has used a slot elsewhere has seen a redirect, but other clients' writes there leave no trace.
-        PositionMark replicaFloor = replicaFloor(call, /* coversUnseenMoves= */ bounded);
+        // Only these reads must see writes of other clients, which may have used the slot in another shard.
+        PositionMark replicaFloor = replicaFloor(
+                call, /* coversUnseenMoves= */ bounded || call.policy.floors().hasImportedToken());
         if (replicaFloor != null && replicaFloor.position() == null) {
             return replicaFloor;
         }

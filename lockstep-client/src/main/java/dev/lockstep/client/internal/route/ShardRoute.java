@@ -10,6 +10,7 @@ import dev.lockstep.client.internal.durable.GroupCommit;
 import dev.lockstep.client.internal.durable.LostWriteTracker;
 import dev.lockstep.client.internal.history.PositionMark;
 import dev.lockstep.client.internal.history.ReadFloor;
+import dev.lockstep.client.internal.history.SessionFloors;
 import dev.lockstep.client.internal.history.ShardHistory;
 import dev.lockstep.client.internal.link.Attempt;
 import dev.lockstep.client.internal.link.NodeLink;
@@ -208,13 +209,7 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         } else if (observedPosition != null) {
             floor.raise(call.buckets, observedPosition);
         }
-        if (call.policy.onRollback() == OnRollback.FAIL && call.traits.isRead() && floor.getAndClearRollback()) {
-            boolean thrown = call.fail(new StaleReadException("A failover of shard " + name()
-                    + " took back writes that this session had seen. The session continues with the data of the"
-                    + " new primary: read again what you need"));
-            if (!thrown) { // the read had timed out, so the next one must report the rollback
-                floor.flagRollback();
-            }
+        if (call.policy.onRollback() == OnRollback.FAIL && call.traits.isRead() && failIfRolledBack(call, floor)) {
             return;
         }
         String error = attempt.replyError();
@@ -237,6 +232,27 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         }
     }
 
+    /** Fails the read if its session has an unreported rollback in this shard, or in an unknown one. Returns whether it had one. */
+    private boolean failIfRolledBack(Call read, ReadFloor floor) {
+        SessionFloors session = read.policy.floors();
+        boolean inThisShard = floor.getAndClearRollback();
+        if (!inThisShard && !session.getAndClearUnknownShardRollback()) {
+            return false;
+        }
+        boolean thrown =
+                read.fail(new StaleReadException("A failover of " + (inThisShard ? "shard " + name() : "a shard")
+                        + " took back writes that this session had seen. The session continues with the data of the"
+                        + " new primary: read again what you need"));
+        if (!thrown) { // the read had timed out, so the next one must report the rollback
+            if (inThisShard) {
+                floor.flagRollback();
+            } else {
+                session.flagUnknownShardRollback();
+            }
+        }
+        return true;
+    }
+
     /** Logs which server a REPLICAOF reached, since neither the caller nor the reply names it. */
     private void warnOfRoleChange(Call call, NodeAddress server) {
         if (roleChanged.add(server)) {
@@ -254,6 +270,7 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         context.counters.callsRetried.increment();
         if (redirect.kind() == Redirect.Kind.ASK) {
             history.migratedKeys.add(call.slot, call.buckets, context.scheduler.nowNanos());
+            history.replicaFloor.onAskRedirect(call.slot);
         }
         routes.onRedirect(call, redirect, this);
     }
