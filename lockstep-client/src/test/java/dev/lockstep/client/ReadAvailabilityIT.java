@@ -3,6 +3,7 @@ package dev.lockstep.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.lockstep.client.internal.route.SlotLabels;
 import dev.lockstep.local.LocalDeployment;
@@ -274,7 +275,7 @@ class ReadAvailabilityIT {
     @Tag("long")
     @ParameterizedTest(name = "the client reaches the primary during the move: {0}")
     @ValueSource(booleans = {false, true})
-    void aSlotThatTheReplicasLackHoldsBackOnlyItsOwnKeys(boolean reachable) {
+    void anUnconfirmedImportHoldsBackOnlyItsOwnSlot(boolean reachable) {
         try (LocalDeployment redis =
                         LocalRedis.cluster().links(true).nodeTimeout(NEVER).start();
                 Lockstep cache = Lockstep.connect(redis.uri())) {
@@ -282,8 +283,12 @@ class ReadAvailabilityIT {
             LocalServer target = redis.primary(SlotHash.getSlot("a"));
             replicate(cache.session(), "a", "1");
             replicate(cache.session(), "b", "2");
-            redis.link(target, redis.replicas(target).get(0)).cut();
-            if (!reachable) {
+            if (reachable) {
+                assumeFalse(
+                        String.valueOf(target.command("INFO", "server")).contains("valkey_version"),
+                        "Valkey moves no slot without its replicas");
+                redis.link(target, redis.replicas(target).get(0)).cut();
+            } else {
                 redis.clientLink(target).cut();
             }
             assertThat(redis.moveSlots(redis.primary(slot), target, List.of(slot))

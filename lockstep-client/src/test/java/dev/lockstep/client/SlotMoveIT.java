@@ -243,6 +243,20 @@ class SlotMoveIT {
     }
 
     @Test
+    void aTokenThatIsLostInAnUnknownShardFailsTheNextReadOfAnyShardOnce() {
+        List<String> keyOfEachShard = List.of("a", "b", "c");
+        keyOfEachShard.forEach(key -> cache.primary().sync().set(key, "1"));
+        SessionToken lost = SessionToken.parse("1~slots-" + "1".repeat(16) + "~" + "a".repeat(40) + "~100");
+
+        for (String first : keyOfEachShard) {
+            var reads =
+                    cache.newSession(lost).session().onRollback(OnRollback.FAIL).sync();
+            assertThatThrownBy(() -> reads.get(first)).isInstanceOf(StaleReadException.class);
+            assertThat(keyOfEachShard).map(reads::get).containsOnly("1");
+        }
+    }
+
+    @Test
     void anAddedShardTakesSlotsWithoutARestart() {
         cache.primary().sync().set("foo", "bar");
         LocalServer added = redis.addShard();
