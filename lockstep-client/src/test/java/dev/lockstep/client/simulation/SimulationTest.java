@@ -168,6 +168,12 @@ class SimulationTest {
         keepsEveryPromise(871518, Draw.of(20, ""));
     }
 
+    /** The slot has moved to the shard's new primary, and the old one still names the former owner. */
+    @Test
+    void aRedirectOfAReplacedPrimaryKeepsTheOrderOfCalls() {
+        keepsEveryPromise(346888, Draw.of(20, ""));
+    }
+
     /** Its server is frozen, and answers the handshake only after the next failover. */
     @Test
     void aSubscriberThatConnectedWithoutAPrimaryLeavesAReplacedOne() {

@@ -293,10 +293,12 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
     public void onCallReply(Attempt attempt, Call call, NodeLink link) {
         String error = attempt.error();
         Redirect redirect = shard.parseRedirect(error, link.address);
-        boolean movedWithinShard = redirect != null
-                && redirect.kind() == Redirect.Kind.MOVED
-                && redirect.node() != null
-                && owner.hasNode(redirect.node());
+        boolean moved = redirect != null && redirect.kind() == Redirect.Kind.MOVED;
+        boolean movedWithinShard =
+                redirect != null && moved && redirect.node() != null && owner.hasNode(redirect.node());
+        // A replaced primary may not know of a slot that its successor has gained. Later calls wait for the successor,
+        // and would overtake this one.
+        boolean movedByReplacedPrimary = moved && !link.address.equals(lane.target());
         demoted |= movedWithinShard || Redirect.isNotPrimaryError(error);
         // A demoted node answers reads as a replica. Such a reply may be old, and would overtake the refused writes.
         // A write that was not rejected has run all the same, even a script that then failed.
@@ -304,7 +306,7 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
                 && (redirect != null
                         || Redirect.isNotPrimaryError(error)
                         || !call.mayHaveWritten(attempt.replyError()));
-        if (demoted && (rejected || call.traits.isRead())) {
+        if (movedByReplacedPrimary || (demoted && (rejected || call.traits.isRead()))) {
             lane.retryAfterDemotion(call, error, link);
         } else if (redirect != null) {
             onRedirect(call, redirect, attempt);
