@@ -120,7 +120,8 @@ final class Promises {
             boolean refusedFirst = older.metOutage
                     || older.readOnlyOn.contains(overtaking.socket)
                     || (older.movedBy & (1 << overtaking.server.number)) != 0;
-            boolean stayedInNetwork = promotedAgain && late.server != overtaking.server && sentAt <= overtaking.at;
+            boolean stayedInNetwork = (promotedAgain && late.server != overtaking.server && sentAt <= overtaking.at)
+                    || (slotReturned && !older.succeeded() && older.endedAt <= overtaking.at);
             require(
                     bothRepeated || refusedFirst || stayedInNetwork,
                     11,

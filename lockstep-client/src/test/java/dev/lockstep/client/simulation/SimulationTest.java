@@ -174,6 +174,12 @@ class SimulationTest {
         keepsEveryPromise(346888, Draw.of(20, ""));
     }
 
+    /** The client cannot reach the server, and so cannot end the connection. */
+    @Test
+    void aWriteThatStaysInTheNetworkMayFollowALaterCallWhenItsSlotReturns() {
+        keepsEveryPromise(632871, Draw.of(20, ""));
+    }
+
     /** Its server is frozen, and answers the handshake only after the next failover. */
     @Test
     void aSubscriberThatConnectedWithoutAPrimaryLeavesAReplacedOne() {
