@@ -284,9 +284,7 @@ class ReadAvailabilityIT {
             replicate(cache.session(), "a", "1");
             replicate(cache.session(), "b", "2");
             if (reachable) {
-                assumeFalse(
-                        String.valueOf(target.command("INFO", "server")).contains("valkey_version"),
-                        "Valkey moves no slot without its replicas");
+                assumeFalse(redis.serverVersion().startsWith("Valkey"), "Valkey moves no slot without its replicas");
                 redis.link(target, redis.replicas(target).get(0)).cut();
             } else {
                 redis.clientLink(target).cut();

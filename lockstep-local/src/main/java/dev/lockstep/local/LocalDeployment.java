@@ -553,7 +553,7 @@ public final class LocalDeployment implements AutoCloseable {
     }
 
     /** Transfers the reservations of the randomly chosen client ports to the caller, so that they outlast {@link #close}. */
-    List<PortLease> detachPortLeases() {
+    List<PortLease> detachReusableLeases() {
         return serverFactory.detachReusableLeases();
     }
 

@@ -220,7 +220,7 @@ public final class LocalRedisExtension
     private void retainPorts(LocalDeployment ending) {
         previousPorts = ending.servers().stream().collect(Collectors.toMap(LocalServer::name, LocalServer::port));
         retainedLeases.forEach(PortLease::close);
-        retainedLeases = ending.detachPortLeases();
+        retainedLeases = ending.detachReusableLeases();
     }
 
     private void stop() {

@@ -133,11 +133,14 @@ final class ServerFactory implements AutoCloseable {
     private Ports allocatePorts(String name, int fixedPort) {
         // Before Redis 7.0, the cluster bus always listens at a fixed offset from the data port.
         if (settings.isCluster() && binary.isBefore7()) {
-            int direct = network == null ? leaseAnnounced(name, fixedPort, this::leaseWithBus) : leaseWithBus(0);
-            int directBus = direct + PortLease.BUS_PORT_OFFSET;
-            return network == null
-                    ? new Ports(direct, direct, directBus, directBus)
-                    : new Ports(leaseAnnounced(name, fixedPort, this::lease), direct, lease(0), directBus);
+            if (network == null) {
+                int port = leaseAnnounced(name, fixedPort, this::leaseWithBus);
+                int busPort = port + PortLease.BUS_PORT_OFFSET;
+                return new Ports(port, port, busPort, busPort);
+            }
+            int direct = leaseWithBus(0);
+            return new Ports(
+                    leaseAnnounced(name, fixedPort, this::lease), direct, lease(0), direct + PortLease.BUS_PORT_OFFSET);
         }
         int announced = leaseAnnounced(name, fixedPort, this::lease);
         int direct = network == null ? announced : lease(0);

@@ -34,6 +34,9 @@ public final class ReplicaFloor {
     /** A replica below this mark may lack keys of a slot that has left and returned between two topologies. */
     private final AtomicReference<@Nullable PositionMark> epochMark = new AtomicReference<>();
 
+    private final List<AtomicReference<@Nullable PositionMark>> shardMarks =
+            List.of(lastImportMark, requiredMark, epochMark);
+
     /** The slots for which the shard has replied with ASK. This client may have written to them in another shard. */
     private final Set<Integer> redirectedSlots = ConcurrentHashMap.newKeySet();
 
@@ -49,14 +52,14 @@ public final class ReplicaFloor {
     /**
      * The mark for a read of one slot, which ignores the imports of other slots; null if there is none.
      *
-     * @param coversUnseenMoves whether the read could be wrong if the slot had left and returned without this client's knowledge
+     * @param includeEpochChange whether the read could be wrong if the slot had left and returned without this client's knowledge
      */
-    public @Nullable PositionMark forSlot(int slot, boolean coversUnseenMoves) {
+    public @Nullable PositionMark forSlot(int slot, boolean includeEpochChange) {
         PositionMark importMark = importMarksBySlot.get(slot);
         if (isUnreachable(importMark)) {
             importMark = lastImportMark.get(); // it is later, and is replaced when it becomes unreachable
         }
-        boolean needsEpochMark = coversUnseenMoves || redirectedSlots.contains(slot);
+        boolean needsEpochMark = includeEpochChange || redirectedSlots.contains(slot);
         return later(later(importMark, needsEpochMark ? epochMark.get() : null), requiredMark.get());
     }
 
@@ -90,7 +93,7 @@ public final class ReplicaFloor {
     /** Moves the marks to a new connection. Returns whether keys of the most recently imported slot may be lost. */
     boolean onPrimaryConnected(PositionMark currentMark) {
         boolean lost = isUnreachable(lastImportMark.get());
-        marks().stream().filter(mark -> mark.get() != null).forEach(mark -> raise(mark, currentMark));
+        shardMarks.stream().filter(mark -> mark.get() != null).forEach(mark -> raise(mark, currentMark));
         return lost;
     }
 
@@ -99,15 +102,11 @@ public final class ReplicaFloor {
      * lineage although the connection stayed open.
      */
     public void replaceUnreachableMarks(Supplier<PositionMark> currentMark) {
-        for (AtomicReference<@Nullable PositionMark> mark : marks()) {
+        for (AtomicReference<@Nullable PositionMark> mark : shardMarks) {
             if (isUnreachable(mark.get())) {
                 raise(mark, currentMark.get());
             }
         }
-    }
-
-    private List<AtomicReference<@Nullable PositionMark>> marks() {
-        return List.of(lastImportMark, requiredMark, epochMark);
     }
 
     private boolean isUnreachable(@Nullable PositionMark mark) {

@@ -8,6 +8,7 @@ import dev.lockstep.client.internal.history.PositionMark;
 import dev.lockstep.client.internal.link.Attempt;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ShardContext;
+import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
@@ -294,8 +295,8 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
         String error = attempt.error();
         Redirect redirect = shard.parseRedirect(error, link.address);
         boolean moved = redirect != null && redirect.kind() == Redirect.Kind.MOVED;
-        boolean movedWithinShard =
-                redirect != null && moved && redirect.node() != null && owner.hasNode(redirect.node());
+        NodeAddress redirectTarget = redirect == null ? null : redirect.node();
+        boolean movedWithinShard = moved && redirectTarget != null && owner.hasNode(redirectTarget);
         // A replaced primary may not know of a slot that its successor has gained. Later calls wait for the successor,
         // and would overtake this one.
         boolean movedByReplacedPrimary = moved && !link.address.equals(lane.target());

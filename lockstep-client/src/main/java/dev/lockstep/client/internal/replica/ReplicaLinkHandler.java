@@ -187,7 +187,7 @@ final class ReplicaLinkHandler implements NodeLink.Handler, Attempt.Callback {
         router.owner.checkSlotOwnership(call, slotIsOnlyInThisShard -> {
             // The shard may have imported a slot since the read was sent. The replica floor is the position at which a
             // replica has the imported keys; null if there is no such requirement.
-            PositionMark replicaFloor = router.replicaFloor(call, /* coversUnseenMoves= */ true);
+            PositionMark replicaFloor = router.replicaFloor(call, /* includeEpochChange= */ true);
             boolean replicaHasImportedKeys = replicaFloor == null
                     || (replicaFloor.position() != null
                             && isFresh(

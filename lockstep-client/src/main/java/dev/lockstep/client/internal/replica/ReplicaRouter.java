@@ -323,7 +323,7 @@ public final class ReplicaRouter {
         }
         // Only these reads must see writes of other clients, which may have used the slot in another shard.
         PositionMark replicaFloor = replicaFloor(
-                call, /* coversUnseenMoves= */ bounded || call.policy.floors().hasImportedToken());
+                call, /* includeEpochChange= */ bounded || call.policy.floors().hasImportedToken());
         if (replicaFloor != null && replicaFloor.position() == null) {
             return replicaFloor;
         }
@@ -334,16 +334,16 @@ public final class ReplicaRouter {
     /**
      * The replica floor for the read. If the floor of all slots depends on a primary that may not answer, only the read's slot counts.
      *
-     * @param coversUnseenMoves see {@link ReplicaFloor#forSlot}
+     * @param includeEpochChange see {@link ReplicaFloor#forSlot}
      */
     @Nullable
-    PositionMark replicaFloor(Call call, boolean coversUnseenMoves) {
+    PositionMark replicaFloor(Call call, boolean includeEpochChange) {
         ReplicaFloor floor = shard.history.replicaFloor;
         PositionMark allSlots = floor.forAllSlots();
         boolean attainable = allSlots == null || (allSlots.position() != null && isPrimaryOpen());
         return attainable || call.slot < 0 || call.buckets.isAll()
                 ? allSlots
-                : floor.forSlot(call.slot, coversUnseenMoves);
+                : floor.forSlot(call.slot, includeEpochChange);
     }
 
     /** A position that includes every write older than the read's staleness bound; null if no sample of the primary is recent enough. */
