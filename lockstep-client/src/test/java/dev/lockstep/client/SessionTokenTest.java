@@ -3,6 +3,7 @@ package dev.lockstep.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.lockstep.client.internal.route.SlotLabels;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -39,6 +40,14 @@ class SessionTokenTest {
                         new Position(HISTORY, 123_456_789_012L),
                         "10.0.0.1:6379",
                         new Position(HISTORY, 0)));
+    }
+
+    @Test
+    void aStoredTokenSaysThatOtherShardsAreUnused() throws IOException {
+        String stored = Files.readString(Path.of("src/test/resources/stored/5d82b455/token.txt"));
+
+        assertThat(SessionToken.parse(stored).positionsByShard())
+                .containsOnlyKeys("slots-74ffbc96267ccfdf", SlotLabels.OTHERS_UNSEEN);
     }
 
     @Test

@@ -121,6 +121,23 @@ class BackupFormatIT {
     }
 
     @Test
+    void momentsDuringAndAfterAnAtomicMigrationAreRestored() throws InterruptedException {
+        Path stored = Path.of("src/test/resources/stored/5d82b455/backup");
+        assertThat(FileCheck.of(stored, LoadListener.NONE).verdict()).isEqualTo(FileCheck.Verdict.SOUND);
+        try (LocalDeployment target = LocalRedis.standalone().start()) {
+            Deployment uri = Deployment.parse(Copies.slow(target.uri()));
+            Restore.at(stored, Instant.parse("2027-01-03T16:59:39Z")).to(uri).run();
+            assertThat(target.primary().command("LRANGE", "list", "0", "-1"))
+                    .isEqualTo(List.of("in the snapshot", "before the moment"));
+
+            target.primary().command("FLUSHALL");
+            Restore.latest(stored).to(uri).run();
+            assertThat(target.primary().command("LRANGE", "list", "0", "-1"))
+                    .isEqualTo(List.of("in the snapshot", "before the moment", "after it"));
+        }
+    }
+
+    @Test
     void theCandidatesOfALossAndTheStaleNoteAreRead() {
         Path stored = Path.of("src/test/resources/stored/fc2eb8cb/backup");
 

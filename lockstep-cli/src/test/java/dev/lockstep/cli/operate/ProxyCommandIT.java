@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.cli.Child;
+import dev.lockstep.cli.Released;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import java.io.IOException;
@@ -36,8 +37,10 @@ class ProxyCommandIT {
                                     .contains("blocked_clients:1"));
                     assertThat(read(http.resolve("/readyz").toURL().openStream()))
                             .startsWith("ready");
-                    assertThat(read(http.resolve("/metrics").toURL().openStream()))
+                    String metrics = read(http.resolve("/metrics").toURL().openStream());
+                    assertThat(metrics)
                             .contains("lockstep_proxy_connections 1", "lockstep_proxy_accepted_connections_total 1");
+                    Released.hasMeters("proxy-meters", metrics);
 
                     Child.signal("TERM", proxy.pid());
                     printed(proxy, "Open connections: ");

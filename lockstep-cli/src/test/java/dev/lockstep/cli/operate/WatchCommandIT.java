@@ -52,6 +52,7 @@ class WatchCommandIT {
         "deployments.findings.where",
         "deployments.findings.shard",
         "deployments.findings.server",
+        "deployments.findings.loss",
         "notChecked.code",
         "notChecked.where",
         "alarms.name",

@@ -6,6 +6,9 @@ import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
 import dev.lockstep.readthrough.internal.protocol.GateState;
 import dev.lockstep.readthrough.internal.protocol.NearLease;
 import dev.lockstep.topology.SlotRange;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -127,5 +130,14 @@ class NearLeaseRequestsTest {
         GateState released = one.releaseAll(one.request(GATE, 17, 30));
         assertThat(GateSnapshot.first(released, 1, at(0), at(10)).isLeaseSuspended(17, at(20)))
                 .isFalse();
+    }
+
+    @Test
+    void aStoredSuspensionIsRead() throws IOException {
+        String stored = Files.readString(Path.of("src/test/resources/stored/5d82b455/gate.txt"));
+        GateSnapshot gate = GateSnapshot.first(GateState.parse(stored.strip()), 1, 0, 0);
+
+        assertThat(gate.isLeaseSuspended(323, at(1))).isTrue();
+        assertThat(gate.state().serialize()).isEqualTo(stored.strip());
     }
 }

@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.command.CommandText;
 import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.key.SlotImport;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.sink.CopyRecord;
 import dev.lockstep.sync.internal.sink.CopyRegistry;
@@ -76,6 +77,15 @@ class StoredByEarlierReleasesTest {
                 .flatMap(ShardRecord::slots)
                 .containsExactlyInAnyOrder(
                         new SlotRange(0, 5460), new SlotRange(5461, 10922), new SlotRange(10923, 16383));
+    }
+
+    @Test
+    void aRunningImportIsRead() throws IOException {
+        CopyRecord stored = CopyRecord.parse(hash("5d82b455/lanes.txt"), MetadataKeys.UNNAMED);
+        assertThat(stored.shards())
+                .flatMap(ShardRecord::imports)
+                .flatMap(SlotImport::slots)
+                .containsExactly(new SlotRange(12291, 12291));
     }
 
     private static void assertFollowsItsSpool(CopyRecord stored, String release, Path folder) throws Exception {
