@@ -199,6 +199,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="LockstepCopyBehind"}', value: 1}
 
+  - name: a slow link that times out now and then
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_sync_hindered{job="s", instance="s"}', values: 0 0 1 0 0 1 0 0 1 0}
+      - {series: 'lockstep_sync_lag_seconds{job="s", instance="s"}', values: 20x9}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 7m
+        exp_samples:
+          - {labels: '{alertname="LockstepCopyBehind"}', value: 1}
+
   - name: a copy that does not catch up, and differs
     interval: 1m
     input_series:

@@ -72,7 +72,7 @@ groups:
           summary: 'The copy at {{ $labels.instance }} makes no progress. Its log says why.'
       - alert: LockstepCopyBehind
         expr: |
-          lockstep_sync_hindered == 0 and
+          min_over_time(lockstep_sync_hindered[2m]) == 0 and
           (lockstep_sync_lag_seconds > 10 or sum without (phase) (lockstep_sync_shards{phase!="live"}) > 0)
         for: 5m
         labels: {severity: warning}

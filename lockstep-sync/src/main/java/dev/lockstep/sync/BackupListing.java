@@ -38,7 +38,7 @@ public record BackupListing(
      * A flush or other key loss at the source. If two moments are candidates for the start of a loss, there are two entries with the same
      * time and description.
      *
-     * @param time when the backup detected the loss
+     * @param time when the source ran the flush, or the backup detected the loss
      * @param what a description of the loss
      * @param moment the name of the moment before the loss, for {@link Restore#named}
      * @param keys the key count at that moment, give or take one second of writes

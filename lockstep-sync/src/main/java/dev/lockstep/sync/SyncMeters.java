@@ -21,7 +21,7 @@ import java.util.function.ToLongFunction;
  * <table>
  * <caption>Meters</caption>
  * <tr><td>{@code lockstep.sync.lag.bytes}</td><td>bytes of the source's streams that the target does not hold yet</td></tr>
- * <tr><td>{@code lockstep.sync.lag.seconds}</td><td>how long the oldest received write has been waiting</td></tr>
+ * <tr><td>{@code lockstep.sync.lag.seconds}</td><td>the age of the oldest write that the source has and the target lacks</td></tr>
  * <tr><td>{@code lockstep.sync.shards}</td><td>shards of the source, by {@code phase}</td></tr>
  * <tr><td>{@code lockstep.sync.hindered}</td><td>shards that are stalled at the moment, for a reason that
  *     {@link SyncProgress.Lane#trouble} gives</td></tr>
@@ -50,10 +50,7 @@ public final class SyncMeters implements MeterBinder {
         gauge("lockstep.sync.lag.bytes", "How much of the source's stream the target lacks", sum(Lane::lagBytes))
                 .baseUnit("bytes")
                 .register(registry);
-        gauge(
-                        "lockstep.sync.lag.seconds",
-                        "How long the oldest pending write has waited in the copy",
-                        SyncMeters::lagSeconds)
+        gauge("lockstep.sync.lag.seconds", "The age of the oldest write that the target lacks", SyncMeters::lagSeconds)
                 .baseUnit("seconds")
                 .register(registry);
         for (SyncProgress.Phase phase : SyncProgress.Phase.values()) {

@@ -41,7 +41,7 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
      * @param applied the replication offset up to which the target has everything
      * @param written the source's last known replication offset
      * @param units the commands and transactions applied since the start
-     * @param lagMillis how long the oldest known write has been waiting to be applied
+     * @param lagMillis the age of the oldest write that the source's primary has and the target lacks
      * @param trouble a message that says what stalls the copy or keeps it from becoming live; empty if nothing does
      * @param isOnlyDelayed whether writes are still being applied, so that {@code trouble} only explains why the copy is not live yet
      */

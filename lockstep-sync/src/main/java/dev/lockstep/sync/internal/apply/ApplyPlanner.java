@@ -29,6 +29,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -68,7 +69,7 @@ public final class ApplyPlanner {
     private final CommandAdapter adapter;
     private final KeySelection selection;
     private final LongSupplier wallClockMillis;
-    private final ArrivalTimes arrivals;
+    private final LongFunction<ArrivalTimes.Part> arrivals;
     /**
      * The part of the stream that contained the previous unit, with its arrival time. Cached because consecutive units usually arrive
      * together.
@@ -81,10 +82,13 @@ public final class ApplyPlanner {
 
     /**
      * @param wallClockMillis milliseconds since 1970
-     * @param arrivals when each part of the stream arrived
+     * @param arrivals gives the part of the stream at an offset, with its time
      */
     public ApplyPlanner(
-            CommandAdapter adapter, KeySelection selection, LongSupplier wallClockMillis, ArrivalTimes arrivals) {
+            CommandAdapter adapter,
+            KeySelection selection,
+            LongSupplier wallClockMillis,
+            LongFunction<ArrivalTimes.Part> arrivals) {
         this.arrivals = arrivals;
         this.target = adapter.capabilities();
         this.adapter = adapter;
@@ -121,7 +125,7 @@ public final class ApplyPlanner {
     public ApplyPlan plan(ReplicationUnit unit, UnknownCommandHandler unknownCommands)
             throws RetryLaterException, InterruptedException {
         if (unit.endOffset() > lastArrival.endOffset()) {
-            lastArrival = arrivals.partAt(unit.endOffset());
+            lastArrival = arrivals.apply(unit.endOffset());
         }
         // The arrival time approximates when the source ran the unit. It is the base for making relative expiry times
         // absolute.

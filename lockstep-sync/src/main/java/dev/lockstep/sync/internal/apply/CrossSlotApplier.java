@@ -189,8 +189,12 @@ public final class CrossSlotApplier {
             if (element == null) {
                 ServerConnection node = connectionFor(transfer.fromSlot());
                 node.selectDatabase(database);
-                element = node.call(transfer.peekCommand()).bytes();
+                Reply reply = node.callOrError(transfer.peekCommand());
                 node.resetDatabase(database);
+                if (reply instanceof Reply.Failure failure && failure.text().startsWith("WRONGTYPE")) {
+                    throw new KeyDiffersException(failure.text());
+                }
+                element = node.requireSuccess(reply, transfer.peekCommand()).bytes();
             }
             if (element == null) {
                 throw new KeyDiffersException("there is nothing to be moved from one list to another");

@@ -6,7 +6,7 @@ import java.time.Duration;
  * The time limits that decide whether a backup can restore a given second.
  *
  * <p>A backup records one moment (the replication positions of all primaries) per second. It queries the primaries 90 ms before the full
- * second, or earlier over a slow network, and stamps the moment with its own clock when the last reply arrives. A missing moment has these
+ * second, or earlier over a slow network, and stamps the moment with the time at which the last one answered. A missing moment has these
  * consequences:
  *
  * <ol>

@@ -61,8 +61,16 @@ final class IncidentTracker {
      *
      * @param positionBefore the position just before it
      * @param command such as {@code FLUSHALL}
+     * @param time when the primary ran it
      */
-    record Flush(int shard, Path run, Position positionBefore, String command, int database, Instant time) {
+    record Flush(
+            int shard,
+            Path run,
+            Position positionBefore,
+            String command,
+            int database,
+            Instant time,
+            Instant receivedAt) {
 
         String description() {
             return "The source has run " + command + (command.equals("FLUSHDB") ? " in database " + database : "");
@@ -192,7 +200,7 @@ final class IncidentTracker {
         synchronized (this) {
             detector.reportIfEnded(now);
             boolean isDue = Stream.concat(
-                            pendingFlushes.stream().map(Flush::time),
+                            pendingFlushes.stream().map(Flush::receivedAt),
                             pendingLosses.stream().map(Loss::time))
                     .anyMatch(time -> Duration.between(time, now).abs().compareTo(COALESCE_WINDOW) > 0);
             if (!isDue

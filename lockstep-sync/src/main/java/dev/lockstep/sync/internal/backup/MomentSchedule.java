@@ -6,7 +6,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 
 /**
- * Schedules a backup's per-second query for the primaries' replication positions, so that all replies arrive just before the full second.
+ * Schedules a backup's per-second query for the primaries' replication positions, so that all primaries run it just before the full second.
  * Confined to one thread.
  */
 final class MomentSchedule {
@@ -31,7 +31,7 @@ final class MomentSchedule {
      * primary's position too old. So the expected latency is the minimum of the recent samples, capped at the last minute's minimum plus
      * one round trip. That round trip allows for a slower network, or for the second query that migrating slots need.
      *
-     * @param latencyMillis the time until the last primary replied
+     * @param latencyMillis the time until the last primary ran the query
      * @param rtt the round-trip time of the farthest primary
      */
     void recordLatency(long latencyMillis, RoundTripTime rtt) {

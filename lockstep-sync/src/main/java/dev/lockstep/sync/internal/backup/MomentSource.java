@@ -47,6 +47,12 @@ final class MomentSource implements AutoCloseable {
     private @Nullable Instant serverTime;
     private Duration lastLatency = Duration.ZERO;
 
+    /** When the last primary ran the latest query. */
+    private Instant sampledAt = Instant.MIN;
+
+    /** The part of {@code lastLatency} that precedes {@code sampledAt}. */
+    private Duration lastSampleDelay = Duration.ZERO;
+
     MomentSource(ServerAccess source, Clock clock) {
         this.source = source;
         this.sharded = source.isSharded();
@@ -62,7 +68,7 @@ final class MomentSource implements AutoCloseable {
     RecordedMoment captureNextPeriodic() throws RetryLaterException, InterruptedException {
         Thread.sleep(schedule.millisToWait(clock.millis()));
         RecordedMoment moment = capture(0);
-        schedule.recordLatency(lastLatency.toMillis(), nodes.roundTripTime());
+        schedule.recordLatency(lastSampleDelay.toMillis(), nodes.roundTripTime());
         return moment;
     }
 
@@ -107,12 +113,12 @@ final class MomentSource implements AutoCloseable {
             if (pauseMillis == 0 && !PrimarySample.areSlotsStable(samples)) { // no key moves within a pause
                 samples = PrimarySample.mergeRounds(samples, queryAll(primaries, 0));
             }
-            Instant time = clock.instant();
-            lastLatency = Duration.between(startedAt, time);
+            lastLatency = Duration.between(startedAt, clock.instant());
+            lastSampleDelay = Duration.between(startedAt, sampledAt);
             // The samples are null if a primary both received and sent keys. The moment is also null if a node that
             // was not sampled has a slot.
             RecordedMoment moment =
-                    samples == null ? null : PrimarySample.toMoment(time.truncatedTo(ChronoUnit.MILLIS), samples);
+                    samples == null ? null : PrimarySample.toMoment(sampledAt.truncatedTo(ChronoUnit.MILLIS), samples);
             if (moment != null) {
                 return moment;
             }
@@ -122,6 +128,7 @@ final class MomentSource implements AutoCloseable {
 
     private List<PrimarySample> queryAll(List<ServerConnection> primaries, int pauseMillis)
             throws RetryLaterException, InterruptedException {
+        Instant sentAt = clock.instant();
         RespCommand pause = RespCommand.of("CLIENT", "PAUSE", Integer.toString(pauseMillis), "WRITE");
         List<CompletableFuture<Reply>> pauseReplies = new ArrayList<>();
         List<CompletableFuture<Reply>> queryReplies = new ArrayList<>();
@@ -143,9 +150,16 @@ final class MomentSource implements AutoCloseable {
             close();
             throw e;
         }
+        Instant receivedAt = clock.instant();
+        sampledAt = sentAt.isAfter(receivedAt) ? receivedAt : sentAt;
         List<PrimarySample> samples = new ArrayList<>();
         for (Reply reply : replies) {
             samples.add(parseSample(sharded ? reply.elements() : List.of(reply)));
+            // A reply may wait on a slow link. The primary's clock tells, unless it disagrees with this machine's.
+            Instant time = serverTime == null || serverTime.isBefore(sentAt) || serverTime.isAfter(receivedAt)
+                    ? receivedAt
+                    : serverTime;
+            sampledAt = time.isAfter(sampledAt) ? time : sampledAt;
         }
         return samples;
     }
@@ -172,7 +186,7 @@ final class MomentSource implements AutoCloseable {
             throw new RetryLaterException("a primary was loading its data");
         }
         long micros = info.number("server_time_usec", -1);
-        serverTime = micros < 0 ? serverTime : Instant.ofEpochMilli(micros / 1_000);
+        serverTime = micros < 0 ? null : Instant.EPOCH.plus(micros, ChronoUnit.MICROS);
         Map<String, Long> calls =
                 CommandStats.calls(sharded ? String.valueOf(replies.get(2).string()) : "");
         // The last two arguments count incoming and outgoing key migrations.

@@ -140,6 +140,7 @@ final class RecorderGroup {
                         shardNumber,
                         run,
                         (spool, listener) -> sources.create(shard.name(), spool, listener),
+                        sources.pollPrimary(shard.name(), System::nanoTime),
                         () -> sources.hasSlots(shard.name()))
                 .start();
     }

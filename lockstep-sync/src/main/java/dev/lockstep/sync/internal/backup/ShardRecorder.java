@@ -15,6 +15,7 @@ import dev.lockstep.sync.internal.failure.StreamStopsException;
 import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.rdb.RdbSplitter;
 import dev.lockstep.sync.internal.rdb.SnapshotBytes;
+import dev.lockstep.sync.internal.source.PrimaryPoller;
 import dev.lockstep.sync.internal.source.PsyncSource;
 import dev.lockstep.sync.internal.source.SourceListener;
 import dev.lockstep.sync.internal.source.SourceState;
@@ -76,6 +77,7 @@ final class ShardRecorder {
     private final int shard;
     private final BiFunction<Spool, SourceListener, PsyncSource> sourceFactory;
     private final BooleanSupplier hasSlots;
+    private final PrimaryPoller poller;
     private final Thread thread = new Thread(this::runLoop, "lockstep-recorder");
     private volatile @Nullable Path runFolder;
     private volatile boolean resuming;
@@ -94,18 +96,23 @@ final class ShardRecorder {
     /** The retry delay when the next attempt needs a snapshot. It doubles with each snapshot, and is reset after a minute of streaming. */
     private Duration snapshotBackoff = RETRY_DELAY;
 
-    /** @param runFolder the run to resume; null to start with a snapshot */
+    /**
+     * @param runFolder the run to resume; null to start with a snapshot
+     * @param poller closed when the recorder ends
+     */
     ShardRecorder(
             Context context,
             int shard,
             @Nullable Path runFolder,
             BiFunction<Spool, SourceListener, PsyncSource> sourceFactory,
+            PrimaryPoller poller,
             BooleanSupplier hasSlots) {
         this.context = context;
         this.shard = shard;
         this.runFolder = runFolder;
         this.resuming = runFolder != null;
         this.sourceFactory = sourceFactory;
+        this.poller = poller;
         this.hasSlots = hasSlots;
         thread.setDaemon(true);
     }
@@ -165,7 +172,7 @@ final class ShardRecorder {
     }
 
     private void runLoop() {
-        try {
+        try (poller) {
             while (!stopped) {
                 try {
                     connectAndRecord();
@@ -316,6 +323,7 @@ final class ShardRecorder {
                 endOffset = writer.endPosition().offset();
                 snapshotBackoff = now.isAfter(startedAt.plusSeconds(60)) ? RETRY_DELAY : snapshotBackoff;
                 generation.release(endOffset);
+                poller.timeline().release(endOffset);
                 throwIfStopped(source);
             }
             writer.finish(context.clock.instant());
@@ -381,7 +389,7 @@ final class ShardRecorder {
             // for a key loss.
             if (command == ReplicatedCommand.UNLINK
                     && Staging.kindOf(unit.command(i).bytes(1)) != null) {
-                context.incidents.onStagingKeyDeleted(Instant.ofEpochMilli(context.clock.millis()));
+                context.incidents.onStagingKeyDeleted(executedAt(unit));
             } else if (command == ReplicatedCommand.FLUSHALL || command == ReplicatedCommand.FLUSHDB) {
                 StreamStart before = writer.endPosition();
                 context.incidents.onFlush(new IncidentTracker.Flush(
@@ -390,10 +398,16 @@ final class ShardRecorder {
                         new Position(before.replicationId(), before.offset()),
                         command.commandName(),
                         unit.database(i),
+                        executedAt(unit),
                         Instant.ofEpochMilli(context.clock.millis())));
             }
         }
         return unit;
+    }
+
+    /** When the primary ran the unit, which may be long before it arrived. */
+    private Instant executedAt(ReplicationUnit unit) {
+        return Instant.ofEpochMilli(context.clock.millis() - poller.timeline().lagMillis(unit.endOffset() - 1));
     }
 
     private void onUnknownCommand() {
@@ -403,8 +417,8 @@ final class ShardRecorder {
     }
 
     /**
-     * Returns the command to store; null if it changes no data. A relative expiry time is made absolute, based on the command's arrival
-     * time, so that any server can load the command later.
+     * Returns the command to store; null if it changes no data. A relative expiry time is made absolute, based on when the primary ran
+     * it, so that any server can load the command later.
      */
     private @Nullable RespCommand storedForm(ReplicationUnit unit, int index, Generation generation) {
         RespCommand args = unit.command(index);
@@ -420,9 +434,8 @@ final class ShardRecorder {
                                 command,
                                 args,
                                 unit.database(index),
-                                generation
-                                        .arrivals()
-                                        .partAt(unit.endOffset())
+                                poller.timeline()
+                                        .partAt(unit.endOffset(), generation.arrivals())
                                         .arrivalMillis()
                                         .orElse(context.clock.millis()))
                         : args;

@@ -2,8 +2,12 @@ package dev.lockstep.sync.internal.command;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.OptionalLong;
 import java.util.function.LongUnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads and rewrites the expiry time in a command. The command must be in {@link CanonicalForm}, where expiry times are absolute epoch
@@ -35,6 +39,37 @@ public final class CommandExpiry {
     public static RespCommand mapExpiry(ReplicatedCommand command, RespCommand args, LongUnaryOperator mapper) {
         int index = expiryIndex(command, args);
         return index < 0 ? args : args.withArg(index, ascii(Long.toString(mapper.applyAsLong(args.number(index)))));
+    }
+
+    /** Whether the command gives the expiry time of one key to another, as RENAME, COPY and MOVE do. */
+    public static boolean isTransferredBy(@Nullable ReplicatedCommand command) {
+        return command != null
+                && (command.crossSlotRule() == CrossSlotRule.RELOCATED
+                        || command.crossSlotRule() == CrossSlotRule.DUPLICATED
+                        || command == ReplicatedCommand.MOVE);
+    }
+
+    /** The keys to which the command may give an expiry time. It need not be in canonical form. */
+    public static List<DatabaseKey> keysGivenExpiry(RespCommand args, int database) {
+        ReplicatedCommand command = ReplicatedCommand.of(args);
+        if (command == null || !(isTransferredBy(command) || maySetExpiry(command, args))) {
+            return List.of();
+        }
+        int[] keyIndexes = command.keyPositions().indexesOrEmpty(args);
+        int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
+        List<DatabaseKey> keys = new ArrayList<>(1);
+        for (int i = isTransferredBy(command) && keyIndexes.length > 1 ? 1 : 0; i < keyIndexes.length; i++) {
+            keys.add(DatabaseKey.of(otherDatabase < 0 ? database : otherDatabase, args.bytes(keyIndexes[i])));
+        }
+        return keys;
+    }
+
+    private static boolean maySetExpiry(ReplicatedCommand command, RespCommand args) {
+        return switch (command) {
+            case EXPIRE, PEXPIRE, EXPIREAT, PEXPIREAT, SETEX, PSETEX, GETEX, RESTORE, RESTORE_ASKING, MSETEX -> true;
+            case SET -> args.argCount() > 3;
+            default -> false;
+        };
     }
 
     /** The argument index of the expiry time; -1 if there is none. */

@@ -2,6 +2,8 @@ package dev.lockstep.sync.internal.copier;
 
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.source.PrimaryTimeline;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -16,8 +18,8 @@ import org.slf4j.LoggerFactory;
  * <p>A copy either follows the replication stream (PSYNC), or reads changed keys individually (key by key, or "keywise"). It is
  * <em>live</em> once it has copied the existing data and caught up.
  *
- * <p>The lag of a PSYNC copy is the age of the oldest write that is not applied yet. It is the larger of two measures: one for writes that
- * have arrived, and one for writes known only from the primary's offset.
+ * <p>The lag of a PSYNC copy is the age of the oldest write that is not applied yet. It is the larger of two measures: since the
+ * primary was seen to have that write, and since it arrived. The second also works while the primary cannot be polled.
  */
 public final class ShardProgress {
 
@@ -32,6 +34,7 @@ public final class ShardProgress {
     private final String shard;
     private final LongSupplier nanoClock;
     private final CopyEvents events;
+    private final PrimaryTimeline timeline;
     /** When the unapplied parts of the stream arrived, oldest first. */
     private final ArrayDeque<Sample> arrivalSamples = new ArrayDeque<>();
 
@@ -56,11 +59,13 @@ public final class ShardProgress {
      */
     private @Nullable Long behindSinceNanos;
 
-    /**
-     * An offset of the source's primary that the target had not reached, and when it was seen; null if there is none. It reveals lag even
-     * if the stream has stopped arriving.
-     */
-    private @Nullable Sample pendingSourceOffset;
+    /** The offset up to which the stream is applied, except for keys that await repair. */
+    private long processedOffset;
+
+    /** Up to when the target had all writes before this session; null if that is unknown. It dates the writes before the first poll. */
+    private @Nullable Long syncedAtNanos;
+
+    private long maxLiveLagMillis = Long.MAX_VALUE;
 
     /** The problem last reported to the listener. Cleared when the copy advances. */
     private String reportedProblem = "";
@@ -68,7 +73,13 @@ public final class ShardProgress {
     private boolean reportedEmptySource;
     private long lastSessionUnits;
 
+    /** For a copy that does not poll its source's offset. */
     public ShardProgress(String shard, LongSupplier nanoClock, CopyEvents events) {
+        this(shard, nanoClock, events, new PrimaryTimeline(nanoClock));
+    }
+
+    public ShardProgress(String shard, LongSupplier nanoClock, CopyEvents events, PrimaryTimeline timeline) {
+        this.timeline = timeline;
         this.shard = shard;
         this.nanoClock = nanoClock;
         this.events = events;
@@ -84,6 +95,7 @@ public final class ShardProgress {
         };
         boolean changed;
         synchronized (this) {
+            next = withLag(next);
             changed = next != phase;
             phase = next;
             if (next == SyncProgress.Phase.FULL_COPY) {
@@ -94,8 +106,38 @@ public final class ShardProgress {
         }
         if (changed) {
             LOG.debug("Shard {} enters phase {}", shard, next);
-            events.notifyListener(listener -> listener.phase(shard, next));
+            SyncProgress.Phase entered = next;
+            events.notifyListener(listener -> listener.phase(shard, entered));
         }
+    }
+
+    private SyncProgress.Phase withLag(SyncProgress.Phase recorded) {
+        return recorded == SyncProgress.Phase.LIVE && primaryLagMillis(processedOffset) > maxLiveLagMillis
+                ? SyncProgress.Phase.CATCH_UP
+                : recorded;
+    }
+
+    private long primaryLagMillis(long offset) {
+        long polledMillis = timeline.lagMillis(offset);
+        return syncedAtNanos != null && timeline.lastSampleUpTo(offset) == null
+                ? Math.max(polledMillis, millisSince(syncedAtNanos))
+                : polledMillis;
+    }
+
+    /** Sets the lag beyond which a live copy is shown as catching up, even while its thread is blocked. */
+    public synchronized void setMaxLiveLag(long millis) {
+        maxLiveLagMillis = millis;
+    }
+
+    /**
+     * Records where a session begins to follow the stream.
+     *
+     * @param syncedAgo how long ago the target last had all writes; null if that is unknown
+     */
+    public synchronized void onStreamStart(long offset, @Nullable Duration syncedAgo) {
+        appliedOffset = offset;
+        processedOffset = offset;
+        syncedAtNanos = syncedAgo == null ? null : (Long) (nanoClock.getAsLong() - syncedAgo.toNanos());
     }
 
     /** Reports how many bytes and keys of the snapshot have been copied. */
@@ -111,7 +153,7 @@ public final class ShardProgress {
      *
      * @param consistentOffset the offset up to which the target has everything; lower while keys await repair
      * @param sessionUnits the commands and transactions applied since the last reconnect
-     * @return the lag in milliseconds
+     * @return the lag of {@code processedOffset} in milliseconds
      */
     public synchronized long onStreamProgress(
             long consistentOffset, long processedOffset, long endOffset, long sessionUnits) {
@@ -132,8 +174,9 @@ public final class ShardProgress {
                 ? sessionUnits
                 : sessionUnits - lastSessionUnits; // a new session counts from 0
         lastSessionUnits = sessionUnits;
+        this.processedOffset = processedOffset;
         advance(consistentOffset, endOffset, lagNanos, nowNanos);
-        return lagMillis;
+        return Math.max(lagMillis, primaryLagMillis(processedOffset));
     }
 
     /** Counts a key that a key-by-key copy read because the source reported a change. */
@@ -214,23 +257,12 @@ public final class ShardProgress {
         events.notifyListener(listener -> listener.ended(shard, reason));
     }
 
-    /** Starts the lag of a live copy if the source's primary has written more than the target holds. */
-    public synchronized void onSourceOffset(long offset) {
-        if (pendingSourceOffset != null
-                && (pendingSourceOffset.endOffset() <= appliedOffset || offset < pendingSourceOffset.endOffset())) {
-            pendingSourceOffset = null; // it has been applied, or was lost in a failover
-        }
-        if (pendingSourceOffset == null && phase == SyncProgress.Phase.LIVE && offset > appliedOffset) {
-            pendingSourceOffset = new Sample(nanoClock.getAsLong(), offset);
-        }
-    }
-
     public SyncProgress.Lane toLane() {
         return toLane(0, phase -> "", "");
     }
 
     /**
-     * @param sourceOffset the offset of the source's primary; 0 if unknown. Used only for a live copy
+     * @param sourceOffset the offset of the source's primary; 0 if unknown
      * @param externalProblem what else stalls the copy in a phase; shown unless the copy has reported a problem itself
      * @param delayReason why a copy that is catching up is not live yet; shown unless it is stalled
      */
@@ -238,19 +270,15 @@ public final class ShardProgress {
             long sourceOffset, Function<SyncProgress.Phase, String> externalProblem, String delayReason) {
         String stallReason = problem.isEmpty() ? externalProblem.apply(phase) : problem;
         boolean isOnlyDelayed = stallReason.isEmpty() && phase == SyncProgress.Phase.CATCH_UP && !delayReason.isEmpty();
-        long endOffset = phase == SyncProgress.Phase.LIVE ? Math.max(writtenOffset, sourceOffset) : writtenOffset;
-        long currentLagMillis = switch (phase) {
-            case CONNECTING, FULL_COPY -> lagMillis;
-            case CATCH_UP, LIVE ->
-                Math.max(
-                        behindSinceNanos == null ? 0 : millisSince(behindSinceNanos),
-                        pendingSourceOffset == null || pendingSourceOffset.endOffset() <= appliedOffset
-                                ? 0
-                                : millisSince(pendingSourceOffset.timeNanos()));
-        };
+        boolean followsStream = phase == SyncProgress.Phase.CATCH_UP || phase == SyncProgress.Phase.LIVE;
+        long endOffset = followsStream ? Math.max(writtenOffset, sourceOffset) : writtenOffset;
+        long currentLagMillis = followsStream
+                ? Math.max(
+                        behindSinceNanos == null ? 0 : millisSince(behindSinceNanos), primaryLagMillis(appliedOffset))
+                : lagMillis;
         return new SyncProgress.Lane(
                 shard,
-                phase,
+                withLag(phase),
                 snapshotBytes,
                 snapshotTotal,
                 keys,

@@ -8,7 +8,7 @@ import dev.lockstep.topology.Shard;
 import java.util.Objects;
 
 /**
- * Adds source-side problems to the progress of a live shard. A copy may miss writes although it has applied everything it received: the
+ * Adds source-side problems to the progress of a shard after its full copy. A copy may miss writes although it has applied everything it received: the
  * primary may be unreachable, or the application may write to another one.
  */
 final class SourceHealth {
@@ -17,10 +17,13 @@ final class SourceHealth {
 
     static SyncProgress.Lane annotate(SyncProgress.Lane progress, ServerAccess source, AbandonmentWatcher abandonment) {
         Shard shard = source.shard(progress.shard());
-        if (shard == null
-                || shard.slots().isEmpty()
-                || progress.phase() != SyncProgress.Phase.LIVE
-                || !progress.trouble().isEmpty()) {
+        boolean hasFullCopy =
+                progress.phase() == SyncProgress.Phase.LIVE || progress.phase() == SyncProgress.Phase.CATCH_UP;
+        if (shard == null || shard.slots().isEmpty() || !hasFullCopy || progress.isHindered()) {
+            return progress;
+        }
+        String problem = findProblem(shard, abandonment);
+        if (problem.isEmpty()) {
             return progress;
         }
         return new SyncProgress.Lane(
@@ -33,7 +36,7 @@ final class SourceHealth {
                 progress.written(),
                 progress.units(),
                 progress.lagMillis(),
-                findProblem(shard, abandonment));
+                problem);
     }
 
     /**

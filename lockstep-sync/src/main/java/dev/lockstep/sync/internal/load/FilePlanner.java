@@ -65,7 +65,7 @@ public final class FilePlanner {
 
     private ApplyPlanner newPlanner(TargetCapabilities target) {
         return new ApplyPlanner(
-                new CommandAdapter(target, format, losses), selection, wallClockMillis, new ArrivalTimes());
+                new CommandAdapter(target, format, losses), selection, wallClockMillis, new ArrivalTimes()::partAt);
     }
 
     /**

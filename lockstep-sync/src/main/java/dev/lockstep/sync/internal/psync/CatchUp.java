@@ -1,26 +1,25 @@
 package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.apply.ApplyPlanner;
-import dev.lockstep.sync.internal.command.EffectDecision;
+import dev.lockstep.sync.internal.command.CommandExpiry;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.RespCommand;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.psync.LiveDecision.Stage;
 import dev.lockstep.sync.internal.psync.LiveDecision.Step;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.ExpiryGrace;
+import dev.lockstep.sync.internal.sink.MemoryBudget;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.TargetSweep;
+import dev.lockstep.sync.internal.source.PrimaryTimeline;
 import dev.lockstep.sync.internal.spool.Generation;
-import dev.lockstep.topology.Position;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,12 +36,8 @@ import org.slf4j.LoggerFactory;
  */
 final class CatchUp implements StreamApplier.Inspector {
     private static final Logger LOG = LoggerFactory.getLogger(CatchUp.class);
-    private static final long SOURCE_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
-    /**
-     * How long early-expiry detection continues during RESTORING. Without a limit, every new expiring key would become suspect throughout
-     * the scan of a large target.
-     */
-    private static final long CHECK_WHILE_RESTORING_NANOS = TimeUnit.SECONDS.toNanos(10);
+    /** Beyond this many keys with grace, removing it takes a scan of the target. */
+    private static final int MAX_LISTED_KEYS = 100_000;
 
     /** Work that is done page by page, so that the stream's new expiry times need not wait for its end. */
     private interface PagedTask {
@@ -55,11 +50,7 @@ final class CatchUp implements StreamApplier.Inspector {
     /** Rewrites the stream's commands for the target. While {@code delayExpiry} is on, it adds grace to their expiry times. */
     private final ApplyPlanner planner;
 
-    private final SuspectKeys suspectKeys;
-    /**
-     * On a high-latency link, detects writes that reach the target just after their key expired. For that it must learn every key's expiry
-     * time once.
-     */
+    /** Must learn each expiry time that is restored. */
     private final LateWriteDetector lateWrites;
     /** A list of the shard's expiring keys, started by the full copy, which saves a scan of the target. Closing it discards the list. */
     private final ExpiringKeys expiringKeys;
@@ -69,32 +60,23 @@ final class CatchUp implements StreamApplier.Inspector {
     private final Generation generation;
 
     private final CopyContext context;
-    /** The offset to reach: the source's offset at the last poll. Long.MAX_VALUE if none is known since the copy fell behind. */
-    private long goalOffset = Long.MAX_VALUE;
-
-    private long nextSourcePollNanos;
-    private long restoreStartNanos;
+    /** When the copy fell behind; null after a full copy. */
+    private @Nullable Long behindSinceNanos;
     /**
      * The keys used by RENAME, COPY or MOVE since the last page. They may have inherited a time with grace after the restore task passed
      * them.
      */
     private final Set<DatabaseKey> renamedKeys = new HashSet<>();
 
-    /**
-     * Finds the keys that expired too early, and lists the keys that get grace. Null while detection is off: after a full copy, and once
-     * the true times are restored.
-     */
-    private @Nullable EarlyExpiryDetector earlyExpiryDetector;
+    /** The keys that may have grace; null if any key may. */
+    private @Nullable Set<DatabaseKey> keysWithGrace;
 
     private @Nullable PagedTask restoreTask;
     private Stage stage = Stage.DELAYING;
-    /** Whether keys that {@code earlyExpiryDetector} does not list may have grace. */
-    private boolean othersHaveGrace;
 
     CatchUp(
             ShardRecordWriter recordWriter,
             ApplyPlanner planner,
-            SuspectKeys suspectKeys,
             LateWriteDetector lateWrites,
             ExpiringKeys expiringKeys,
             CopySession session,
@@ -102,7 +84,7 @@ final class CatchUp implements StreamApplier.Inspector {
         this.session = session;
         this.recordWriter = recordWriter;
         this.planner = planner;
-        this.suspectKeys = suspectKeys;
+
         this.lateWrites = lateWrites;
         this.expiringKeys = expiringKeys;
         this.generation = generation;
@@ -110,48 +92,55 @@ final class CatchUp implements StreamApplier.Inspector {
         if (recordWriter.phase() == ShardRecord.Phase.CATCH_UP) {
             planner.delayExpiry(true); // every time since the full copy has grace
         } else {
-            fallBehind(recordWriter.phase() == ShardRecord.Phase.LIVE);
+            keysWithGrace = recordWriter.isLive() ? new HashSet<>() : null;
+            lateWrites.invalidate();
+            fallBehind();
         }
     }
 
-    private void fallBehind(boolean nothingHasGrace) {
+    private void fallBehind() {
         planner.delayExpiry(true);
-        earlyExpiryDetector = new EarlyExpiryDetector(session.primaries(), suspectKeys, context, nothingHasGrace);
         transitionTo(Stage.DELAYING);
         restoreTask = null;
-        goalOffset = Long.MAX_VALUE;
-        nextSourcePollNanos = context.nowNanos();
+        behindSinceNanos = context.nowNanos();
     }
 
     /** Called with each batch of units (commands or transactions) before it is applied to the target. */
     @Override
     public void inspect(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException {
         expiringKeys.addFromStream(units);
-        if (stage == Stage.RESTORING) {
-            units.forEach(this::recordRenamedKeys);
-        }
-        EarlyExpiryDetector detector = earlyExpiryDetector;
-        if (detector == null || units.stream().allMatch(ReplicationUnit::isEmpty)) {
+        if (LiveDecision.mayRepair(stage) || units.stream().allMatch(ReplicationUnit::isEmpty)) {
             return;
         }
-        if (recordWriter.phase() == ShardRecord.Phase.LIVE) {
+        if (recordWriter.isLive() && planner.delaysExpiry()) {
             recordWriter.writePhase(ShardRecord.Phase.BEHIND); // before any time is written with grace
         }
-        detector.check(units, planner.delaysExpiry());
+        for (ReplicationUnit unit : units) {
+            for (int i = 0; i < unit.commandCount(); i++) {
+                trackGrace(unit.command(i), unit.database(i));
+            }
+        }
     }
 
-    private void recordRenamedKeys(ReplicationUnit unit) {
-        for (int i = 0; i < unit.commandCount(); i++) {
-            RespCommand args = unit.command(i);
-            ReplicatedCommand command = ReplicatedCommand.of(args);
-            if (command != null && EarlyExpiryDetector.transfersExpiry(command)) {
-                int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
-                for (int keyIndex : command.keyPositions().indexesOrEmpty(args)) {
-                    DatabaseKey key =
-                            DatabaseKey.of(otherDatabase < 0 ? unit.database(i) : otherDatabase, args.bytes(keyIndex));
-                    if (context.selection().selectsUserKey(key) && key.database() < context.databaseCount()) {
-                        renamedKeys.add(key);
-                    }
+    private void trackGrace(RespCommand args, int database) {
+        ReplicatedCommand command = ReplicatedCommand.of(args);
+        if (command == ReplicatedCommand.SWAPDB) {
+            restoreTimesAgain();
+        }
+        boolean needsKeys = stage == Stage.RESTORING ? CommandExpiry.isTransferredBy(command) : keysWithGrace != null;
+        if (!needsKeys) {
+            return;
+        }
+        long maxKeys = Math.min(
+                MAX_LISTED_KEYS,
+                context.memory().bytesPerShard(MemoryBudget.Use.GRACED_KEYS) / MemoryBudget.LISTED_KEY_BYTES);
+        for (DatabaseKey key : CommandExpiry.keysGivenExpiry(args, database)) {
+            if (context.selection().selectsUserKey(key) && key.database() < context.databaseCount()) {
+                if (stage == Stage.RESTORING) {
+                    renamedKeys.add(key);
+                }
+                if (keysWithGrace != null && keysWithGrace.add(key) && keysWithGrace.size() > maxKeys) {
+                    keysWithGrace = null;
                 }
             }
         }
@@ -165,42 +154,33 @@ final class CatchUp implements StreamApplier.Inspector {
     void advance(StreamApplier applier, LiveDecision.StreamStatus stream)
             throws RetryLaterException, InterruptedException {
         Step step = LiveDecision.next(stage, stream, hasReachedSource(applier));
-        if (step == Step.ASK_SOURCE) {
-            pollSourceOffset();
-            step = LiveDecision.next(stage, stream, hasReachedSource(applier));
-        }
+
         if (step == Step.FALL_BEHIND) {
             applier.drain(); // the commands that were planned with true times go first
-            boolean nothingHasGrace = LiveDecision.mayRepair(stage);
-            fallBehind(nothingHasGrace);
+            fallBehind();
         } else if (step == Step.RESTORE_TIMES) {
             planner.delayExpiry(false);
             restoreTask = newRestoreTask();
             transitionTo(Stage.RESTORING);
-            restoreStartNanos = context.nowNanos();
         }
         if (restoreTask != null) {
             applier.drain();
             boolean hasMore = restoreTask.runNextPage();
-            for (GraceRemoval removal = newGraceRemoval(renamedKeys); removal.runNextPage(); ) {
-                // finish all pages before any more of the stream is applied
-            }
+            newGraceRemoval(renamedKeys).run();
             renamedKeys.clear();
-            if (!hasMore || context.nowNanos() - restoreStartNanos > CHECK_WHILE_RESTORING_NANOS) {
-                earlyExpiryDetector = null;
-            }
+
             if (!hasMore) {
                 restoreTask = null;
                 expiringKeys.close();
-                othersHaveGrace = false;
+                keysWithGrace = new HashSet<>();
                 transitionTo(Stage.REPAIRING);
             }
         }
     }
 
-    /** Restarts the restoring of true expiry times, because a slot migration has brought keys with grace from another shard. */
+    /** Restarts the restoring of true expiry times, because a slot migration or a SWAPDB has moved keys with grace. */
     void restoreTimesAgain() {
-        othersHaveGrace = true;
+        keysWithGrace = null;
         expiringKeys.close();
         transitionTo(Stage.DELAYING);
         restoreTask = null;
@@ -209,56 +189,33 @@ final class CatchUp implements StreamApplier.Inspector {
     /** Handles keys that another shard's copy has written: they may lack grace, and their expiry times are unknown. */
     void onKeysInherited() throws RetryLaterException, InterruptedException {
         expiringKeys.close();
-        lateWrites.markUnscanned();
-        if (recordWriter.phase() == ShardRecord.Phase.CATCH_UP || lateWrites.needsScan()) {
+        lateWrites.invalidate();
+        if (recordWriter.phase() == ShardRecord.Phase.CATCH_UP) {
             recordWriter.writePhase(ShardRecord.Phase.BEHIND);
-            fallBehind(false);
+            fallBehind();
         }
     }
 
     private boolean hasReachedSource(StreamApplier applier) {
-        return earlyExpiryDetector == null || applier.enqueuedOffset() >= goalOffset;
-    }
-
-    private void pollSourceOffset() throws InterruptedException {
-        if (context.nowNanos() - nextSourcePollNanos >= 0) {
-            // Leave the copy time to reach this offset before the next poll raises the goal.
-            nextSourcePollNanos = context.nowNanos()
-                    + SOURCE_POLL_NANOS
-                    + TimeUnit.MILLISECONDS.toNanos(session.latencies().allowanceMillis());
-            try {
-                Position source = session.reader().position();
-                // history() is the source's replication ID. If that has changed, the source's offset cannot be
-                // compared with those of this stream.
-                goalOffset = source.history().equals(generation.replicationId()) ? source.offset() : Long.MAX_VALUE;
-            } catch (RetryLaterException | OperatorNeededException e) {
-                LOG.info("Where the source stands cannot be asked: {}; once more soon", e.getMessage());
-            }
-        }
+        PrimaryTimeline.Sample reached = session.source().timeline().lastSampleUpTo(applier.appliedOffset());
+        return behindSinceNanos == null
+                || (reached != null
+                        && reached.sentNanos() - behindSinceNanos >= 0
+                        && reached.position().history().equals(generation.replicationId()));
     }
 
     /**
      * Returns the cheapest task that removes all grace: over the keys known to have grace, else over the list of all expiring keys, else a
-     * scan of the target. The first does not suffice if the late-write detector needs to see every expiry time.
+     * scan of the target.
      */
     private PagedTask newRestoreTask() throws RetryLaterException, InterruptedException {
-        Collection<DatabaseKey> withGrace =
-                earlyExpiryDetector == null || othersHaveGrace ? null : earlyExpiryDetector.keysWithGrace();
-        if (withGrace == null && recordWriter.phase() != ShardRecord.Phase.BEHIND) {
+        if (keysWithGrace != null) {
+            return newGraceRemoval(keysWithGrace)::runNextPage;
+        }
+        if (recordWriter.phase() != ShardRecord.Phase.BEHIND) {
             recordWriter.writePhase(ShardRecord.Phase.BEHIND);
         }
-        boolean needsScan = lateWrites.needsScan();
-        if (withGrace != null && !needsScan) {
-            return newGraceRemoval(withGrace)::runNextPage;
-        }
-        PagedTask task = expiringKeys.isComplete() ? new ListedKeysTask() : newScanTask();
-        return () -> {
-            boolean hasMore = task.runNextPage();
-            if (!hasMore && needsScan) {
-                lateWrites.markScanned();
-            }
-            return hasMore;
-        };
+        return expiringKeys.isComplete() ? new ListedKeysTask() : newScanTask();
     }
 
     private PagedTask newScanTask() throws RetryLaterException, InterruptedException {
@@ -293,7 +250,9 @@ final class CatchUp implements StreamApplier.Inspector {
      * {@code lateWrites}.
      */
     private long restoredExpiryMillis(int database, byte[] key, long expireAtMillis) {
-        lateWrites.recordExpiry(DatabaseKey.of(database, key), ExpiryGrace.withoutGrace(expireAtMillis));
+        if (expireAtMillis >= 0) { // a missing key keeps the time at which it expired
+            lateWrites.expiries().record(DatabaseKey.of(database, key), ExpiryGrace.withoutGrace(expireAtMillis));
+        }
         return TargetSweep.withoutGrace(database, key, expireAtMillis);
     }
 

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.command.EffectDecision;
+import dev.lockstep.sync.internal.command.CommandExpiry;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.RespCommand;
@@ -48,17 +48,10 @@ final class ExpiringKeys implements AutoCloseable {
         for (ReplicationUnit unit : units) {
             for (int i = 0; i < unit.commandCount(); i++) {
                 RespCommand args = unit.command(i);
-                ReplicatedCommand command = ReplicatedCommand.of(args);
-                if (command == ReplicatedCommand.SWAPDB) {
+                if (ReplicatedCommand.of(args) == ReplicatedCommand.SWAPDB) {
                     close();
-                } else if (command != null
-                        && (EarlyExpiryDetector.setsExpiry(command, args)
-                                || EarlyExpiryDetector.transfersExpiry(command))) {
-                    int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
-                    for (int keyIndex : command.keyPositions().indexesOrEmpty(args)) {
-                        addIfOwned(DatabaseKey.of(
-                                otherDatabase < 0 ? unit.database(i) : otherDatabase, args.bytes(keyIndex)));
-                    }
+                } else {
+                    CommandExpiry.keysGivenExpiry(args, unit.database(i)).forEach(this::addIfOwned);
                 }
             }
         }

@@ -1,97 +1,130 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.key.SipHash;
-import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.function.LongSupplier;
 
 /**
- * Remembers when keys expire in the target, so that {@link LateWriteDetector} can tell without a query that a write came too late. It is a
- * lossy hash table of up to 2 MB: when full, it keeps the keys that expire soonest, and about one key in 500,000 is mistaken for another.
- * Confined to one thread.
+ * Maps 64-bit hashes of keys to times, in bounded memory. When it is full it evicts the earliest times, and is {@link #isComplete
+ * incomplete} until the horizon has passed them. Confined to one thread.
  */
 final class ExpiryTable {
-    /* A key's hash selects a row. Each cell holds a fingerprint (other bits of the hash) above the time in milliseconds; 0 is empty. */
+
+    /* Open addressing with linear probing. Entries are never removed singly: a segment drops the times before the horizon when it is
+     * rebuilt. Segments keep each rebuild short and its extra memory small. */
 
     static final long UNKNOWN = -1;
 
-    private static final int MAX_CELLS = 1 << 18;
-    private static final int CELLS_PER_ROW = 8;
-    /** Enough until the year 2109. */
-    private static final long TIME_MASK = (1L << 42) - 1;
-    /** An entry that expired this long ago may be overwritten, since a copy that has caught up never applies a write that late. */
-    private static final long STALE_MILLIS = 30_000;
+    /** The key cannot expire. Like any time before the horizon, this may turn into {@link #UNKNOWN}. */
+    static final long NONE = 0;
 
-    private final SipHash hash;
-    private final int size;
-    private long[] cells = new long[0];
-    private boolean scanned;
+    private static final int SEGMENTS = 256;
+    private static final int MIN_CAPACITY = 8;
+    private static final int MAX_CAPACITY = 1 << 24;
+    private static final int ENTRY_BYTES = 2 * Long.BYTES;
 
-    private record Location(int rowStart, long fingerprint) {}
+    private final LongSupplier maxBytes;
 
-    /** @param maxBytes how much of the heap it may take */
-    ExpiryTable(SipHash hash, long maxBytes) {
-        this.size = (int) Long.highestOneBit(Math.max(CELLS_PER_ROW, Math.min(MAX_CELLS, maxBytes / Long.BYTES)));
-        this.hash = hash;
+    /** Pairs of a hash and a time. The hash 0 marks a free pair. */
+    private final long[][] segments = new long[SEGMENTS][0];
+
+    private final int[] sizes = new int[SEGMENTS];
+    private long horizonMillis = NONE + 1;
+    private long maxMillis = NONE;
+    private long maxEvictedMillis = NONE;
+
+    ExpiryTable(LongSupplier maxBytes) {
+        this.maxBytes = maxBytes;
     }
 
-    /** Forgets a key, and returns its time or {@link #UNKNOWN}. */
-    long remove(int database, ByteBuffer key) {
-        return remove(locate(database, key));
+    /** Sets the time before which entries no longer matter. */
+    void setHorizon(long millis) {
+        horizonMillis = Math.max(NONE + 1, millis);
     }
 
-    private long remove(Location location) {
-        int rowStart = location.rowStart();
-        for (int i = rowStart; i < Math.min(rowStart + CELLS_PER_ROW, cells.length); i++) {
-            long cell = cells[i];
-            if (cell != 0 && (cell & ~TIME_MASK) == location.fingerprint()) {
-                cells[i] = 0;
-                return cell & TIME_MASK;
+    /** Whether it has every entry that matters. */
+    boolean isComplete() {
+        return maxEvictedMillis < horizonMillis;
+    }
+
+    /** Whether no entry that it was ever given matters. */
+    boolean isEmpty() {
+        return maxMillis < horizonMillis;
+    }
+
+    /** Returns the time, {@link #NONE} if that is before the horizon, or {@link #UNKNOWN}. */
+    long get(long hash) {
+        long[] pairs = segments[segmentOf(hash)];
+        int index = indexOf(pairs, hash);
+        long millis = index < 0 || pairs[index] == 0 ? UNKNOWN : pairs[index + 1];
+        return millis == UNKNOWN || millis >= horizonMillis ? millis : NONE;
+    }
+
+    void put(long hash, long millis) {
+        int segment = segmentOf(hash);
+        if (sizes[segment] >= segments[segment].length / 2 * 3 / 4) {
+            rebuild(segment);
+        }
+        insert(segment, hash, millis);
+        maxMillis = Math.max(maxMillis, millis);
+    }
+
+    private void insert(int segment, long hash, long millis) {
+        long[] pairs = segments[segment];
+        int index = indexOf(pairs, hash);
+        if (pairs[index] == 0) {
+            sizes[segment]++;
+        }
+        pairs[index] = hash | 1;
+        pairs[index + 1] = millis;
+    }
+
+    private static int segmentOf(long hash) {
+        return (int) (hash >>> 1) & (SEGMENTS - 1);
+    }
+
+    /** The index of the hash, or of the free pair where it belongs; -1 if there are no pairs. */
+    private static int indexOf(long[] pairs, long hash) {
+        if (pairs.length == 0) {
+            return -1;
+        }
+        int index = 2 * (int) (((hash >>> 32) * (pairs.length / 2)) >>> 32);
+        while (pairs[index] != 0 && pairs[index] != (hash | 1)) {
+            index = index + 2 == pairs.length ? 0 : index + 2;
+        }
+        return index;
+    }
+
+    private void rebuild(int segment) {
+        long[] old = segments[segment];
+        long[] times = new long[sizes[segment]];
+        int count = 0;
+        for (int i = 1; i < old.length; i += 2) {
+            if (old[i] >= horizonMillis) {
+                times[count++] = old[i];
             }
         }
-        return UNKNOWN;
-    }
-
-    private Location locate(int database, ByteBuffer key) {
-        hash.reset();
-        hash.add(database);
-        hash.add(key);
-        hash.finish();
-        return new Location((int) hash.low() & (size - CELLS_PER_ROW), hash.high() & ~TIME_MASK);
-    }
-
-    /** Stores a key's expiry time, in epoch milliseconds. Forgets the key instead if it expires never, or after the year 2109. */
-    void put(int database, ByteBuffer key, long expireAtMillis, long nowMillis) {
-        Location location = locate(database, key);
-        remove(location);
-        if (expireAtMillis <= 0 || expireAtMillis > TIME_MASK) {
-            return;
+        int maxCapacity =
+                (int) Math.max(MIN_CAPACITY, Math.min(MAX_CAPACITY, maxBytes.getAsLong() / SEGMENTS / ENTRY_BYTES));
+        long minKeptMillis = horizonMillis;
+        if (count > maxCapacity * 5 / 8) {
+            Arrays.sort(times, 0, count);
+            long evictedMillis = times[count - maxCapacity / 2 - 1];
+            maxEvictedMillis = Math.max(maxEvictedMillis, evictedMillis);
+            minKeptMillis = evictedMillis + 1;
         }
-        cells = cells.length == 0 ? new long[size] : cells;
-        int rowStart = location.rowStart();
-        int latest = rowStart;
-        for (int i = rowStart; i < rowStart + CELLS_PER_ROW; i++) {
-            if (cells[i] == 0 || (cells[i] & TIME_MASK) < nowMillis - STALE_MILLIS) {
-                cells[i] = location.fingerprint() | expireAtMillis;
-                return;
+        segments[segment] = new long[2 * Math.min(maxCapacity, MIN_CAPACITY + 3 * count)];
+        sizes[segment] = 0;
+        for (int i = 0; i < old.length; i += 2) {
+            if (old[i + 1] >= minKeptMillis) {
+                insert(segment, old[i], old[i + 1]);
             }
-            latest = (cells[i] & TIME_MASK) > (cells[latest] & TIME_MASK) ? i : latest;
-        }
-        if (expireAtMillis < (cells[latest] & TIME_MASK)) {
-            cells[latest] = location.fingerprint() | expireAtMillis;
         }
     }
 
-    /** Whether it has been given the times of all keys of the target. */
-    boolean isScanned() {
-        return scanned;
-    }
-
-    void setScanned(boolean isScanned) {
-        scanned = isScanned;
-    }
-
-    /** Forgets everything, for a new full copy. */
     void clear() {
-        cells = new long[0];
-        scanned = false;
+        Arrays.fill(segments, new long[0]);
+        Arrays.fill(sizes, 0);
+        maxMillis = NONE;
+        maxEvictedMillis = NONE;
     }
 }

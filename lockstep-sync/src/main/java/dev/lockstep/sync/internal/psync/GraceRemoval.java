@@ -52,6 +52,12 @@ final class GraceRemoval {
         this.next = keys.hasNext() ? keys.next() : null;
     }
 
+    void run() throws RetryLaterException, InterruptedException {
+        while (runNextPage()) {
+            // each page goes to the rewriter
+        }
+    }
+
     /** Handles the next page, whose keys are of one database; false if it was the last. */
     boolean runNextPage() throws RetryLaterException, InterruptedException {
         if (next == null) {

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.apply.ValueWriter;
+import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.sink.CopyContext;
@@ -45,7 +46,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
 
     private static final Logger LOG = LoggerFactory.getLogger(KeyRepair.class);
     private static final long READ_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-    private static final int BATCH_KEYS = 500;
+    private static final int BATCH_KEYS = 2_000;
 
     private final SuspectKeys suspectKeys;
     /** The persistent form of {@code suspectKeys} in the target, which survives a restart. */
@@ -59,7 +60,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     /** Applies the stream to the target. {@code holdAfter} pauses it at an offset, and {@code Long.MAX_VALUE} releases it. */
     private final StreamApplier applier;
     /** Tracks the expiry times in the target, so it must learn the times that a repair writes. */
-    private final LateWriteDetector lateWrites;
+    private final TargetExpiries expiries;
     /** The current batch: values that have been read, and wait for the stream to reach {@code holdOffset}. */
     private final Map<DatabaseKey, SourceReader.Value> pendingValues = new HashMap<>();
 
@@ -79,12 +80,12 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
             CopySession session,
             StreamApplier applier,
             SuspectKeys suspectKeys,
-            LateWriteDetector lateWrites,
+            TargetExpiries expiries,
             ShardRecordWriter recordWriter,
             @Nullable SlotMigrationCoordinator migrations) {
         this.session = session;
         this.applier = applier;
-        this.lateWrites = lateWrites;
+        this.expiries = expiries;
         this.suspectKeys = suspectKeys;
         this.recordWriter = recordWriter;
         this.migrations = migrations;
@@ -174,6 +175,17 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         } catch (RetryLaterException e) {
             LOG.info("A key that is in doubt cannot be read: {}; once more soon", e.getMessage());
             return;
+        } catch (SourceReader.ValueTooLargeException e) {
+            DatabaseKey key = context.selection().toTargetKey(e.key);
+            if (!suspectKeys.exemptIfPrecautionary(key)) {
+                throw new DivergenceException(String.valueOf(e.getMessage()));
+            }
+            repaired.add(key);
+            context.warnings()
+                    .accept(
+                            "A key is not read again as a precaution: " + e.getMessage()
+                                    + ". It can differ only if it gets data from keys or fields with a TTL. If so, run lockstep verify");
+            return;
         }
         LongSummaryStatistics offsets = pendingValues.values().stream()
                 .mapToLong(SourceReader.Value::offset)
@@ -253,8 +265,11 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         writeValues(batch);
         for (SourceReader.Value value : batch) {
             suspectKeys.markRepaired(value.key());
-            lateWrites.recordExpiry(value.key(), value.expireAtMillis());
+            expiries.record(value.key(), value.expireAtMillis());
             repaired.add(value.key());
+        }
+        if (batch.size() > BATCH_KEYS / 2) {
+            batchStartNanos -= READ_INTERVAL_NANOS; // more keys are probably waiting
         }
         release();
     }

@@ -110,7 +110,8 @@ final class KeyTranslator {
     }
 
     /** Reads the current values of keys from the source. The keys are given and returned with the target's databases and names. */
-    List<SourceReader.Value> read(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+    List<SourceReader.Value> read(List<DatabaseKey> keys)
+            throws SourceReader.ValueTooLargeException, RetryLaterException, InterruptedException {
         if (selection.mapping().isIdentity()) {
             return source.read(keys);
         }

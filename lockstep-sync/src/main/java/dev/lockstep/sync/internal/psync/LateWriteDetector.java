@@ -1,151 +1,261 @@
 package dev.lockstep.sync.internal.psync;
 
+import static dev.lockstep.sync.internal.psync.ExpiryTable.NONE;
+import static dev.lockstep.sync.internal.psync.ExpiryTable.UNKNOWN;
+
 import dev.lockstep.sync.internal.apply.TargetCommand;
-import dev.lockstep.sync.internal.command.CommandExpiry;
+import dev.lockstep.sync.internal.command.ExpectedReply;
+import dev.lockstep.sync.internal.command.KeyUse;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.RespCommand;
-import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.ExpiryQuery;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.MemoryBudget;
+import dev.lockstep.sync.internal.source.PrimaryTimeline;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Set;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import java.util.Map;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Detects keys that expired in the target before a replicated write reached them, and marks them as suspect, so that they are copied again.
- * Active only over high-latency links. Confined to one thread.
+ * Detects replicated commands that may have met a key which had expired in the target only, and marks their keys as suspect, so that they
+ * are copied again. It works at any lag. Confined to one thread.
  */
 final class LateWriteDetector {
-    /* The source may write to a key in the last millisecond before it expires. However short the lag, the key is then gone when the write
-     * reaches the target. No reply shows that: INCR recreates the key, and a following PEXPIREAT succeeds. This is rare with low latency
-     * and common with high latency, so in that case the copy remembers the expiry times that it has written.
-     *
-     * The source replicates a deletion before it writes to an expired key. So a write without a preceding deletion found the key at the
-     * source. If the remembered time has passed, the write may have missed the key in the target. */
 
-    private static final Logger LOG = LoggerFactory.getLogger(LateWriteDetector.class);
+    /* No reply shows a late write: INCR recreates the key, and a following PEXPIREAT succeeds. But the source replicates a deletion before
+     * it uses an expired key, so a command without one found the key there. What is known decides the check:
+     *
+     * 1. The key's expiry time in the target is known. The command was late if that time has passed when its reply arrives.
+     * 2. It is unknown. A probe in the same transaction reads it. A missing key is either new or has expired. That matters only if the
+     *    source renews or reads the key before it would expire there too, so the key is remembered until the horizon has passed.
+     * 3. The missing keys are unknown too, as after a restart. A recreated key has no expiry time, so renewing or reading any key without
+     *    one is suspect.
+     *
+     * The horizon is a time of the source's clock before which none of the remaining commands ran. */
+
+    /** Allows for a failover to a primary whose clock is slightly behind. */
+    private static final long HORIZON_MARGIN_MILLIS = 1_000;
+
+    /**
+     * A key whose state a command depends on.
+     *
+     * @param expireAtMillis {@link ExpiryTable#UNKNOWN} if the key is probed
+     * @param probeIndex the probe's position among the transaction's commands
+     */
+    record Check(TargetCommand command, int keyIndex, long keyHash, KeyUse use, long expireAtMillis, int probeIndex) {}
+
+    /** The commands of a transaction with their probes, and what to check once it has run. */
+    record CheckedCommands(List<TargetCommand> commands, List<Check> checks) {}
+
+    /** Completes the checks of a command that has run. */
+    interface PendingChecks {
+        void complete() throws RetryLaterException, InterruptedException;
+    }
 
     private final CopySession session;
-    private final ExpiryTable table;
-    private final SuspectKeys suspectKeys;
-    private boolean enabled;
-    private boolean hasTriedToRead;
-    private boolean canReadSource = true;
-    /** By how much the target's clock is ahead of this machine's, at most. */
-    private long clockSkewMillis;
+    private final TargetClock clock;
+    private final TargetExpiries expiries;
+    private final FieldExpiries fieldExpiries;
+    private final LateWriteRepairs repairs;
 
-    /** @param table the remembered expiry times, which survive reconnects */
-    LateWriteDetector(CopySession session, ExpiryTable table, SuspectKeys suspectKeys) {
+    /** When a probe last found each key missing. */
+    private final ExpiryTable missingKeys;
+
+    /** Keys that were recreated before this time are not in {@code missingKeys}. */
+    private long trackedSinceMillis = Long.MIN_VALUE;
+
+    private long horizonMillis;
+    private boolean lagging = true;
+
+    /** Starts with a target in which no key can expire, as after a full copy. Otherwise call {@link #invalidate}. */
+    LateWriteDetector(CopySession session, SuspectKeys suspectKeys) throws RetryLaterException, InterruptedException {
+        CopyContext context = session.context();
+
         this.session = session;
-        this.table = table;
-        this.suspectKeys = suspectKeys;
+        this.clock = new TargetClock(session.primaries(), context);
+        this.expiries = new TargetExpiries(session, clock);
+        this.fieldExpiries = new FieldExpiries(
+                context.newHash(), () -> context.memory().bytesPerShard(MemoryBudget.Use.FIELD_EXPIRY_TIMES));
+        this.repairs = new LateWriteRepairs(session, suspectKeys, () -> lagging);
+        this.missingKeys = new ExpiryTable(() -> context.memory().bytesPerShard(MemoryBudget.Use.MISSING_KEYS));
     }
 
-    /** Enables the detection, until the next reconnect, if the latency is high or the table was already filled before a reconnect. */
-    void enableIfHighLatency() throws RetryLaterException, InterruptedException {
-        if (!enabled && (table.isScanned() || session.latencies().isHigh())) {
-            long localMillis = session.context().wallClockMillis().getAsLong();
-            long serverMicros = session.primaries()
-                    .recordsConnection()
-                    .call("INFO", "server")
-                    .info()
-                    .number("server_time_usec", -1);
-            clockSkewMillis = serverMicros < 0 ? 0 : serverMicros / 1_000 - localMillis;
-            enabled = true;
+    TargetExpiries expiries() {
+        return expiries;
+    }
+
+    /** Call it if the target has keys that this session has not written. */
+    void invalidate() {
+        expiries.invalidate();
+        trackedSinceMillis = clock.nowMillis();
+    }
+
+    /** @param reached the last poll of the source's primary whose writes are all applied; null if there is none */
+    void onProgress(PrimaryTimeline.@Nullable Sample reached, boolean isLagging) {
+        lagging = isLagging;
+        horizonMillis = reached == null ? 0 : reached.serverMillis() - HORIZON_MARGIN_MILLIS;
+        expiries.setHorizon(horizonMillis);
+        fieldExpiries.setHorizon(horizonMillis);
+        missingKeys.setHorizon(horizonMillis);
+        clock.refresh();
+    }
+
+    /** Call it with the commands of each transaction, just before it is sent. */
+    CheckedCommands prepare(List<TargetCommand> commands, ExpiryQuery query) {
+        List<TargetCommand> withProbes = new ArrayList<>(commands.size());
+        List<Check> checks = new ArrayList<>();
+        for (TargetCommand each : commands) {
+            ReplicatedCommand command = ReplicatedCommand.of(each.args());
+            if (command == ReplicatedCommand.SWAPDB && !expiries.isEmpty()) {
+                invalidate();
+            } else if (command != null) {
+                int[] keyIndexes = command.keyPositions().indexesOrEmpty(each.args());
+                for (int keyIndex : keyIndexes) {
+                    Check check = newCheck(
+                            each, keyIndex, KeyUse.of(command, each.args(), keyIndexes, keyIndex), withProbes.size());
+                    if (check != null) {
+                        checks.add(check);
+                        if (check.expireAtMillis() == UNKNOWN) {
+                            withProbes.add(new TargetCommand(
+                                    each.database(),
+                                    query.commandFor(each.args().bytes(keyIndex)),
+                                    ExpectedReply.ANY));
+                        }
+                    }
+                }
+                expiries.onCommand(command, each.args(), each.database(), keyIndexes);
+            }
+            withProbes.add(each);
+        }
+        return new CheckedCommands(withProbes, checks);
+    }
+
+    /** Null if the command cannot be late for this key. */
+    private @Nullable Check newCheck(TargetCommand command, int keyIndex, KeyUse use, int probeIndex) {
+        if (use == KeyUse.REPLACE
+                || expiries.isEmpty()
+                || MetadataKeys.isMetadataKey(command.args().view(keyIndex))) {
+            return null;
+        }
+        long keyHash = expiries.hash(command.database(), command.args().view(keyIndex));
+        long millis = expiries.get(keyHash);
+        return millis == NONE ? null : new Check(command, keyIndex, keyHash, use, millis, probeIndex);
+    }
+
+    /** @param replies one for each of the commands */
+    void onCommitted(CheckedCommands sent, List<Reply> replies) throws InterruptedException {
+        for (Check check : sent.checks()) {
+            if (check.expireAtMillis() == UNKNOWN) {
+                checkProbe(check, replies.get(check.probeIndex()).number(ExpiryQuery.NO_SUCH_KEY));
+            } else {
+                checkDeadline(check, check.expireAtMillis());
+            }
+        }
+        for (int i = 0; i < replies.size(); i++) {
+            checkUnnamedState(sent.commands().get(i), replies.get(i));
         }
     }
 
-    /** Whether the target must be scanned, because the table lacks the expiry times of keys written before detection began. */
-    boolean needsScan() {
-        return enabled && !table.isScanned();
-    }
-
-    /** Call it when a scan that began while {@link #needsScan} was true has passed all keys to {@link #recordExpiry}. */
-    void markScanned() {
-        table.setScanned(true);
-    }
-
-    void markUnscanned() {
-        table.setScanned(false);
-    }
-
-    /**
-     * Remembers a key's expiry time in the target.
-     *
-     * @param expireAtMillis the epoch time; negative if the key does not expire
-     */
-    void recordExpiry(DatabaseKey key, long expireAtMillis) {
-        if (enabled) {
-            table.put(key.database(), key.name(), expireAtMillis, targetNowMillis());
+    /** Checks what a command depends on besides the keys that it names. */
+    private void checkUnnamedState(TargetCommand each, Reply reply) throws InterruptedException {
+        ReplicatedCommand command = ReplicatedCommand.of(each.args());
+        if (command == ReplicatedCommand.SWAPDB && !expiries.isEmpty()) {
+            trackedSinceMillis = clock.nowMillis(); // the missing keys are listed under their former databases
+        } else if (command == ReplicatedCommand.SORT && !expiries.isEmpty() && hasKeyPattern(each.args())) {
+            repairs.addPrecautionary(each);
+        } else if (command != null) {
+            switch (fieldExpiries.onCommitted(command, each, reply, clock, lagging)) {
+                case LATE -> repairs.add(each, 1);
+                case UNCERTAIN -> repairs.addPrecautionary(each);
+                case IN_TIME -> {}
+            }
         }
     }
 
-    /** Checks commands that the target has just executed, in this order. */
-    void onCommitted(List<TargetCommand> commands) throws InterruptedException {
-        if (enabled) {
-            long targetNowMillis = targetNowMillis();
-            for (TargetCommand each : commands) {
-                ReplicatedCommand command = ReplicatedCommand.of(each.args());
-                if (command != null) {
-                    track(command, each.args(), each.database(), targetNowMillis);
+    private static boolean hasKeyPattern(RespCommand sort) {
+        return IntStream.range(2, sort.argCount() - 1)
+                .anyMatch(i -> (sort.argEquals(i, "BY") || sort.argEquals(i, "GET"))
+                        && sort.text(i + 1).contains("*"));
+    }
+
+    private void checkDeadline(Check check, long expireAtMillis) throws InterruptedException {
+        if (expireAtMillis <= clock.nowMillis()) {
+            repairs.add(check.command(), check.keyIndex());
+        }
+    }
+
+    private void checkProbe(Check check, long expiry) throws InterruptedException {
+        if (expiry == ExpiryQuery.NO_SUCH_KEY) {
+            missingKeys.put(check.keyHash(), clock.nowMillis());
+        }
+        if (expiry >= 0 || check.use() == KeyUse.MODIFY) {
+            return;
+        }
+        boolean mayBeUntracked = horizonMillis <= trackedSinceMillis || !missingKeys.isComplete();
+        if (missingKeys.get(check.keyHash()) > NONE || (mayBeUntracked && check.use() == KeyUse.RENEW)) {
+            repairs.add(check.command(), check.keyIndex());
+        } else if (mayBeUntracked) {
+            repairs.addPrecautionary(check.command());
+        }
+    }
+
+    /** Begins to check a command across slots, whose inputs are read outside a transaction. */
+    PendingChecks prepareCrossSlot(TargetCommand command) throws RetryLaterException, InterruptedException {
+        Map<Check, ExpiryQuery.PendingExpiry> pending = new LinkedHashMap<>();
+        for (int keyIndex : inputIndexes(command.args())) {
+            Check check = newCheck(command, keyIndex, KeyUse.READ, -1);
+            if (check != null) {
+                pending.put(
+                        check,
+                        check.expireAtMillis() == UNKNOWN ? sendProbe(command, keyIndex) : check::expireAtMillis);
+            }
+        }
+        return () -> {
+            for (Map.Entry<Check, ExpiryQuery.PendingExpiry> each : pending.entrySet()) {
+                long expiry = each.getValue().awaitMillis();
+                if (expiry >= 0) {
+                    checkDeadline(each.getKey(), expiry);
+                } else {
+                    checkProbe(each.getKey(), expiry);
                 }
             }
+        };
+    }
+
+    private ExpiryQuery.PendingExpiry sendProbe(TargetCommand command, int keyIndex)
+            throws RetryLaterException, InterruptedException {
+        ServerConnection node =
+                session.primaries().nodeOf(command.args().slot(keyIndex)).connection();
+        node.selectDatabase(command.database());
+        ExpiryQuery.PendingExpiry expiry =
+                node.expiryQuery().send(node, command.args().bytes(keyIndex));
+        node.resetDatabase(command.database());
+        return expiry;
+    }
+
+    /** Handles a command that an earlier session has applied, and may not have lived to check. */
+    void onReplayed(TargetCommand command) throws InterruptedException {
+        if (!expiries.isEmpty() && inputIndexes(command.args()).length > 0) {
+            repairs.addPrecautionary(command);
         }
     }
 
-    /**
-     * Marks each key of the command as suspect if its remembered expiry time has passed, unless the command overwrites the whole key. Then
-     * updates the remembered time.
-     */
-    private void track(ReplicatedCommand command, RespCommand args, int database, long targetNowMillis)
-            throws InterruptedException {
+    private static int[] inputIndexes(RespCommand args) {
+        ReplicatedCommand command = ReplicatedCommand.of(args);
+        if (command == null) {
+            return new int[0];
+        }
         int[] keyIndexes = command.keyPositions().indexesOrEmpty(args);
-        Set<Integer> replaced = EarlyExpiryDetector.replacedKeyIndexes(command, args, keyIndexes);
-        long newExpireAtMillis = command == ReplicatedCommand.HPEXPIREAT || command == ReplicatedCommand.HSETEX
-                ? ExpiryTable.UNKNOWN // a field's time
-                : CommandExpiry.expireAtMillis(command, args).orElse(ExpiryTable.UNKNOWN);
-        for (int keyIndex : keyIndexes) {
-            long expireAtMillis = table.remove(database, args.view(keyIndex));
-            if (replaced.contains(keyIndex)) {
-                expireAtMillis = ExpiryTable.UNKNOWN;
-            } else if (expireAtMillis != ExpiryTable.UNKNOWN && expireAtMillis <= targetNowMillis) {
-                markSuspect(DatabaseKey.of(database, args.bytes(keyIndex)));
-            }
-            if (newExpireAtMillis != ExpiryTable.UNKNOWN || command == ReplicatedCommand.PERSIST) {
-                expireAtMillis = newExpireAtMillis;
-            }
-            if (EarlyExpiryDetector.transfersExpiry(command)) {
-                newExpireAtMillis = expireAtMillis; // the second key gets the time of the first
-            }
-            if (expireAtMillis != ExpiryTable.UNKNOWN) {
-                table.put(database, args.view(keyIndex), expireAtMillis, targetNowMillis);
-            }
-        }
-    }
-
-    /**
-     * Marks a key as suspect. The first call tests whether the source allows reading single keys. If it does not, no key is marked, because
-     * each suspect key would force a new full copy.
-     */
-    private void markSuspect(DatabaseKey key) throws InterruptedException {
-        if (!hasTriedToRead) {
-            hasTriedToRead = true;
-            try {
-                new KeyTranslator(session.reader(), session.context().selection()).read(List.of(key));
-            } catch (DivergenceException e) {
-                canReadSource = false;
-                LOG.warn("Keys that expire in the target just before a write to them may differ: {}", e.getMessage());
-            } catch (RetryLaterException e) {
-                // the repair tries again
-            }
-        }
-        if (canReadSource) {
-            suspectKeys.add(key);
-        }
-    }
-
-    private long targetNowMillis() {
-        return session.context().wallClockMillis().getAsLong() + clockSkewMillis;
+        return Arrays.stream(keyIndexes)
+                .filter(keyIndex -> KeyUse.of(command, args, keyIndexes, keyIndex) == KeyUse.READ)
+                .toArray();
     }
 }

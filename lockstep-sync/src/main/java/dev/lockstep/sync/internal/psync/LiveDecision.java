@@ -7,7 +7,8 @@ package dev.lockstep.sync.internal.psync;
  * that may differ nevertheless are suspect, and are repaired by copying them again. The transitions are:
  *
  * <ul>
- *   <li>DELAYING to RESTORING: it applies the stream promptly, and has reached an offset that the source had after it fell behind.
+ *   <li>DELAYING to RESTORING: it applies the stream promptly, hardly lags, and has reached an offset that the source had after it
+ *       fell behind.
  *   <li>RESTORING to REPAIRING: every key has its true expiry time again.
  *   <li>REPAIRING to LIVE: no key is suspect, or the repairs keep up with the stream.
  *   <li>Any to DELAYING: it lags by a second more than network latency explains, or no stream arrives.
@@ -16,11 +17,14 @@ package dev.lockstep.sync.internal.psync;
 final class LiveDecision {
 
     /* After a start it is unknown how long nothing was applied, and which keys expired meanwhile. So the copy counts as behind
-     * until it has seen that nothing is missing. The received bytes do not prove that, since more may be in transit. So it asks
-     * the source's primary for its offset, and must reach that. */
+     * until it has seen that nothing is missing. The received bytes do not prove that, since more may be in transit. So it must
+     * reach an offset that the source's primary has reported since. */
 
     /** With more lag than this, plus an allowance for latency, a copy counts as behind. */
     private static final long MAX_LAG_MILLIS = 1_000;
+
+    /** Lower, so that a lag near the limit does not rewrite the expiry times over and over. */
+    private static final long CAUGHT_UP_LAG_MILLIS = 800;
 
     enum Stage {
         /** It writes expiry times with grace. */
@@ -34,10 +38,9 @@ final class LiveDecision {
 
     enum Step {
         STAY,
-        /** Write expiry times with grace again, and note which keys may expire too early. */
+        /** Write expiry times with grace again. */
         FALL_BEHIND,
-        /** Ask the source's primary for its offset, which the copy must reach. */
-        ASK_SOURCE,
+
         /** Write true expiry times from now on, and begin to restore the others. */
         RESTORE_TIMES
     }
@@ -46,6 +49,7 @@ final class LiveDecision {
      * The stream at one moment.
      *
      * @param isStreaming whether the source is connected and sends it
+     * @param lagMillis from the source's primary to the target
      * @param isKeepingUp whether what arrives is applied at once
      * @param slotsSettled whether the copy has exactly the slots of its shard, and none is importing
      */
@@ -54,18 +58,25 @@ final class LiveDecision {
 
     private LiveDecision() {}
 
-    /** @param reachedSource whether the copy has reached the offset that {@link Step#ASK_SOURCE} gave, or needs none after a full copy */
+    /** The allowance counts twice, because going live takes as many round trips again, which must not make the copy fall behind. */
+    static long maxLiveLagMillis(Latencies latencies) {
+        return MAX_LAG_MILLIS + 2 * latencies.allowanceMillis();
+    }
+
+    /** @param reachedSource whether the copy has reached an offset polled after it fell behind, or needs none after a full copy */
     static Step next(Stage stage, StreamStatus stream, boolean reachedSource) {
         if (stage != Stage.DELAYING) {
-            // The allowance counts twice, because going live takes as many round trips again, which must not make the
-            // copy fall behind.
-            long maxLagMillis = MAX_LAG_MILLIS + 2 * stream.latencies().allowanceMillis();
-            return !stream.isStreaming() || stream.lagMillis() > maxLagMillis ? Step.FALL_BEHIND : Step.STAY;
+            return !stream.isStreaming() || stream.lagMillis() > maxLiveLagMillis(stream.latencies())
+                    ? Step.FALL_BEHIND
+                    : Step.STAY;
         }
-        if (!stream.isStreaming() || !stream.isKeepingUp() || !stream.slotsSettled()) {
-            return Step.STAY;
-        }
-        return reachedSource ? Step.RESTORE_TIMES : Step.ASK_SOURCE;
+        boolean hasCaughtUp = stream.isStreaming()
+                && stream.isKeepingUp()
+                && stream.slotsSettled()
+                && reachedSource
+                && stream.lagMillis()
+                        <= CAUGHT_UP_LAG_MILLIS + stream.latencies().allowanceMillis();
+        return hasCaughtUp ? Step.RESTORE_TIMES : Step.STAY;
     }
 
     /** Whether suspect keys may be repaired, which writes their true expiry times. */

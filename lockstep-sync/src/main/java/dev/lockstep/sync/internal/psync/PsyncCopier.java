@@ -154,7 +154,10 @@ public final class PsyncCopier implements SourceCopier {
     private void startShard(int number, Shard shard) {
         maxShardNumber = Math.max(maxShardNumber, number);
         Spool spool = Spool.open(spoolOf(number), SpoolLimits.of(context.options().maxSpoolBytes));
-        ShardReceiver receiver = new ShardReceiver(spool, listener -> psync.create(shard.name(), spool, listener));
+        ShardReceiver receiver = new ShardReceiver(
+                spool,
+                psync.pollPrimary(shard.name(), context::nowNanos),
+                listener -> psync.create(shard.name(), spool, listener));
         ShardCopy copy = new ShardCopy(
                 number,
                 shard.name(),

@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.sink.LargeKeyFailures;
 import dev.lockstep.sync.internal.sink.SlotCheckpoint;
 import dev.lockstep.sync.internal.sink.TargetNode;
 import io.netty.buffer.ByteBuf;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -39,11 +40,16 @@ final class SentTransaction implements Consumer<Reply> {
      * @param execError it was executed, but a SELECT or the checkpoint failed
      */
     record TransactionOutcome(
-            ApplyQueue.Transaction transaction,
+            SentTransaction sent,
             Reply.@Nullable Failure refusal,
             @Nullable String execError) {}
 
     private final ApplyQueue.Transaction transaction;
+    private final LateWriteDetector.CheckedCommands checked;
+
+    /** The reply to each command. Complete when the outcome is. */
+    private final List<Reply> replies;
+
     private final SuspectKeys suspectKeys;
     private final Consumer<TransactionOutcome> onComplete;
     private final int replyCount;
@@ -55,20 +61,26 @@ final class SentTransaction implements Consumer<Reply> {
     private Reply.@Nullable Failure failure;
 
     /**
+     * @param checked the commands to send: those of the transaction, and any probes
      * @param suspectKeys collects the keys that may now differ, because a command's reply shows another effect than at the source; updated
      *     before {@code onComplete} is called
      * @param onComplete called on the event loop
      */
     SentTransaction(
-            ApplyQueue.Transaction transaction, SuspectKeys suspectKeys, Consumer<TransactionOutcome> onComplete) {
+            ApplyQueue.Transaction transaction,
+            LateWriteDetector.CheckedCommands checked,
+            SuspectKeys suspectKeys,
+            Consumer<TransactionOutcome> onComplete) {
         this.transaction = transaction;
+        this.checked = checked;
+        this.replies = new ArrayList<>(checked.commands().size());
         this.suspectKeys = suspectKeys;
         this.onComplete = onComplete;
         // MULTI, the checkpoint's HSET, and EXEC
         int count = 3;
         int database = 0;
         long length = FRAME_BYTES;
-        for (TargetCommand command : transaction.commands()) {
+        for (TargetCommand command : checked.commands()) {
             length += command.args().maxEncodedBytes();
             // A change of database adds a SELECT.
             count += command.database() == database ? 1 : 2;
@@ -93,13 +105,25 @@ final class SentTransaction implements Consumer<Reply> {
         }
         long size = 0;
         TargetCommand largest = null;
-        for (TargetCommand command : transaction.commands()) {
+        for (TargetCommand command : checked.commands()) {
             size += command.sizeBytes();
             largest = largest == null || command.sizeBytes() > largest.sizeBytes() ? command : largest;
         }
         if (largest != null && size >= LargeKeyFailures.LARGE_BYTES) {
             whenAnswered = primary.trackLargeWrite(largest.firstKey(), size);
         }
+    }
+
+    ApplyQueue.Transaction transaction() {
+        return transaction;
+    }
+
+    LateWriteDetector.CheckedCommands checked() {
+        return checked;
+    }
+
+    List<Reply> replies() {
+        return replies;
     }
 
     int slot() {
@@ -121,7 +145,7 @@ final class SentTransaction implements Consumer<Reply> {
             RespBuffer buffer, ByteBuf out, byte[] checkpointKey, byte[] checkpointField, byte[] checkpointPrefix) {
         buffer.writeBytes(MULTI);
         int database = 0;
-        for (TargetCommand command : transaction.commands()) {
+        for (TargetCommand command : checked.commands()) {
             if (command.database() != database) {
                 database = command.database();
                 RespCommand.select(database).writeTo(buffer, out);
@@ -148,12 +172,12 @@ final class SentTransaction implements Consumer<Reply> {
         }
         whenAnswered.run();
         if (failure != null) {
-            onComplete.accept(new TransactionOutcome(transaction, failure, null));
+            onComplete.accept(new TransactionOutcome(this, failure, null));
         } else if (reply instanceof Reply.Many many) {
-            onComplete.accept(new TransactionOutcome(transaction, null, checkResults(many.elements())));
+            onComplete.accept(new TransactionOutcome(this, null, checkResults(many.elements())));
         } else {
-            onComplete.accept(new TransactionOutcome(
-                    transaction, new Reply.Failure("ERR unexpected reply to EXEC: " + reply), null));
+            onComplete.accept(
+                    new TransactionOutcome(this, new Reply.Failure("ERR unexpected reply to EXEC: " + reply), null));
         }
     }
 
@@ -168,11 +192,12 @@ final class SentTransaction implements Consumer<Reply> {
         String execError = null;
         int index = 0;
         int database = 0;
-        for (TargetCommand command : transaction.commands()) {
+        for (TargetCommand command : checked.commands()) {
             if (command.database() != database) {
                 database = command.database();
                 execError = results.get(index++) instanceof Reply.Failure error ? error.text() : execError;
             }
+            replies.add(results.get(index));
             TargetCommand.Mismatch mismatch = command.checkReply(results.get(index++));
             if (mismatch != null) {
                 suspectKeys.reportMismatch(command, mismatch);

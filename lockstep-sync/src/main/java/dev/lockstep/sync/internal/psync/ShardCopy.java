@@ -64,9 +64,6 @@ final class ShardCopy extends CopyThread {
     /** Keeps a full copy from writing until the snapshots of all shards have been checked. */
     private final SnapshotCheckBarrier barrier;
 
-    /** The expiry times written to the target, used to detect writes that arrive after their key has expired. */
-    private final ExpiryTable expiries;
-
     /** Which shard's stream carries the writes of each slot. Null if the source is not a cluster. */
     private final @Nullable SlotCoverage coverage;
 
@@ -134,9 +131,8 @@ final class ShardCopy extends CopyThread {
         this.coverage = coverage;
         this.suspectKeys = new SuspectKeys(
                 context.selection(), () -> context.memory().bytesPerShard(MemoryBudget.Use.SUSPECT_KEYS));
-        this.expiries =
-                new ExpiryTable(context.newHash(), context.memory().bytesPerShard(MemoryBudget.Use.EXPIRY_TIMES));
-        this.progress = new ShardProgress(shard, context::nowNanos, events);
+
+        this.progress = new ShardProgress(shard, context::nowNanos, events, receiver.timeline());
         this.reader =
                 new SourceReader(shard, newNodes(), () -> context.memory().bytesPerShard(MemoryBudget.Use.REPAIRS));
     }
@@ -164,7 +160,7 @@ final class ShardCopy extends CopyThread {
         boolean hasOtherReplicationId =
                 sourcePosition != null && !sourcePosition.history().equals(receiver.replicationId());
         long sourceOffset = sourcePosition == null || hasOtherReplicationId ? 0 : sourcePosition.offset();
-        progress.onSourceOffset(sourceOffset);
+
         return progress.toLane(sourceOffset, phase -> blockedReason(phase, hasOtherReplicationId), stallReason);
     }
 
@@ -334,7 +330,7 @@ final class ShardCopy extends CopyThread {
                 fullCopy.requestPreexistingKeys();
                 checkSnapshot(session, generation, stored);
                 fullCopy.begin(recordWriter, suspectKeys);
-                expiries.clear();
+
                 if (coverage != null) {
                     ownedSlots().stream().forEach(coverage.handoffs()::remove);
                 }
@@ -362,7 +358,6 @@ final class ShardCopy extends CopyThread {
             new StreamFollower(session, recordWriter, generation, migrations, followerOwner)
                     .run(
                             suspectKeys,
-                            expiries,
                             fullCopy.expiringKeys(),
                             new FlushGuard(session, generation, abandonment, () -> sourceAccess.shard(shard)));
         } catch (IOException e) {

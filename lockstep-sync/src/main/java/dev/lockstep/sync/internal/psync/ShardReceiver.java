@@ -4,6 +4,8 @@ import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.source.PrimaryPoller;
+import dev.lockstep.sync.internal.source.PrimaryTimeline;
 import dev.lockstep.sync.internal.source.PsyncSource;
 import dev.lockstep.sync.internal.source.SourceListener;
 import dev.lockstep.sync.internal.source.SourceState;
@@ -32,6 +34,7 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
 
     private final Spool spool;
     private final PsyncSource source;
+    private final PrimaryPoller poller;
 
     private boolean started;
     private volatile @Nullable Generation activeGeneration;
@@ -48,9 +51,14 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
     private volatile @Nullable String stopReason;
 
     /** @param sourceFactory creates the replication connection, with this object as its listener */
-    ShardReceiver(Spool spool, Function<SourceListener, PsyncSource> sourceFactory) {
+    ShardReceiver(Spool spool, PrimaryPoller poller, Function<SourceListener, PsyncSource> sourceFactory) {
         this.spool = spool;
+        this.poller = poller;
         this.source = sourceFactory.apply(this);
+    }
+
+    PrimaryTimeline timeline() {
+        return poller.timeline();
     }
 
     /** The generation from which the copy resumes, and how. */
@@ -246,6 +254,7 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
 
     @Override
     public void close() {
+        poller.close();
         source.close();
         spool.close();
     }

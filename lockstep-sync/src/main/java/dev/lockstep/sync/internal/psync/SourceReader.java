@@ -20,6 +20,7 @@ import dev.lockstep.topology.Position;
 import dev.lockstep.topology.internal.Keyspace;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -29,11 +30,27 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads single values of a source shard, each with the offset at which it was read. Connects on first use. Confined to one thread. */
 final class SourceReader implements AutoCloseable {
-    /* One transaction reads the value, its expiry time and the replication offset, so no write comes in between. It runs on the
-     * primary, because a replica hides a key that has expired by its own clock before the primary deletes it. */
+    /* It reads at the primary, because a replica hides a key that has expired by its own clock before the primary deletes it.
+     *
+     * One transaction reads the first key's value, its expiry time and the replication offset, so no write comes in between. INFO costs
+     * far more than a small DUMP, so the other keys share offsets that are read before them. Such a value is valid only if the stream does
+     * not use its key between that offset and the first key's. */
 
     private static final long MAX_VALUE_BYTES = 64L << 20;
     private static final long BATCH_BYTES = 32L << 20;
+    private static final int KEYS_PER_OFFSET = 32;
+    private static final RespCommand INFO = RespCommand.of("INFO", "replication");
+
+    /** A value does not fit into the memory for repairs. */
+    static final class ValueTooLargeException extends Exception {
+        final transient DatabaseKey key;
+
+        ValueTooLargeException(DatabaseKey key, long bytes) {
+            super("the " + key + " has " + bytes + " bytes, more than the " + MAX_VALUE_BYTES
+                    + " up to which a key is copied by itself");
+            this.key = key;
+        }
+    }
 
     /**
      * @param payload as DUMP gives it; null if there is no such key
@@ -63,15 +80,15 @@ final class SourceReader implements AutoCloseable {
      * a later offset.
      *
      * @throws RetryLaterException if it may succeed later
-     * @throws DivergenceException if it cannot: a value is too large, or the source does not allow it
+     * @throws DivergenceException if the source does not allow it
      */
-    List<Value> read(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+    List<Value> read(List<DatabaseKey> keys) throws ValueTooLargeException, RetryLaterException, InterruptedException {
         ServerConnection node = nodes.connectionTo(shard);
         boolean done = false;
         try {
             List<DatabaseKey> batch = keysFittingInMemory(node, keys);
             List<RespCommand> commands = new ArrayList<>();
-            int[] execIndexes = new int[batch.size()];
+            int[] replyIndexes = new int[batch.size()];
             int database = 0;
             for (int i = batch.size() - 1; i >= 0; i--) {
                 DatabaseKey key = batch.get(i);
@@ -79,29 +96,43 @@ final class SourceReader implements AutoCloseable {
                     database = key.database();
                     commands.add(RespCommand.select(database));
                 }
-                // Reading the key before MULTI makes the server delete it if it has expired. Inside the transaction,
-                // that deletion would be replicated after the offset that INFO reports.
-                commands.add(node.expiryQuery().commandFor(key.bytes()));
-                commands.add(RespCommand.of("MULTI"));
+                if (i == 0) {
+                    // This makes the server delete the key if it has expired. Inside the transaction,
+                    // that deletion would be replicated after the offset that INFO reports.
+                    commands.add(node.expiryQuery().commandFor(key.bytes()));
+                    commands.add(RespCommand.of("MULTI"));
+                }
+                if (readsOffset(i, batch.size())) {
+                    commands.add(INFO);
+                }
+                replyIndexes[i] = commands.size();
                 commands.add(RespCommand.of(ascii("DUMP"), key.bytes()));
                 commands.add(node.expiryQuery().commandFor(key.bytes()));
-                commands.add(RespCommand.of("INFO", "replication"));
                 if (node.expiryQuery() == ExpiryQuery.RELATIVE) {
                     commands.add(RespCommand.of("TIME"));
                 }
-                execIndexes[i] = commands.size();
-                commands.add(RespCommand.of("EXEC"));
             }
+            int execIndex = commands.size();
+            commands.add(RespCommand.of("EXEC"));
             if (database != 0) {
                 commands.add(RespCommand.select(0));
             }
-            List<Reply> replies = node.callAll(commands);
+            List<Reply> replies = new ArrayList<>(node.callAll(commands));
+            // The transaction's results take the places of its QUEUED replies.
+            Collections.copy(
+                    replies.subList(replyIndexes[0] - 1, execIndex),
+                    replies.get(execIndex).elements());
             for (Reply each : replies) {
                 node.requireSuccess(each, RespCommand.of("DUMP"));
             }
             List<Value> values = new ArrayList<>();
-            for (int i = 0; i < batch.size(); i++) {
-                values.add(parseValue(batch.get(i), replies.get(execIndexes[i]), node.expiryQuery()));
+            Position position = null;
+            for (int i = batch.size() - 1; i >= 0; i--) {
+                if (position == null || readsOffset(i, batch.size())) {
+                    position = positionIn(replies.get(replyIndexes[i] - 1));
+                }
+                values.add(parseValue(
+                        batch.get(i), replies.subList(replyIndexes[i], execIndex), node.expiryQuery(), position));
             }
             done = true;
             return values;
@@ -112,6 +143,10 @@ final class SourceReader implements AutoCloseable {
                 close();
             }
         }
+    }
+
+    private static boolean readsOffset(int keyIndex, int keyCount) {
+        return keyIndex % KEYS_PER_OFFSET == 0 || keyIndex == keyCount - 1;
     }
 
     /** Those of the keys that a database has now. */
@@ -156,7 +191,7 @@ final class SourceReader implements AutoCloseable {
 
     /** The keys that fit into memory together. */
     private List<DatabaseKey> keysFittingInMemory(ServerConnection node, List<DatabaseKey> keys)
-            throws RetryLaterException, InterruptedException {
+            throws ValueTooLargeException, RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> sizes = new ArrayList<>();
         int database = 0;
         for (DatabaseKey key : keys) {
@@ -175,8 +210,7 @@ final class SourceReader implements AutoCloseable {
             long size =
                     node.await(sizes.get(i), RespCommand.of("MEMORY", "USAGE")).number(0);
             if (size > MAX_VALUE_BYTES) {
-                throw new DivergenceException("the " + keys.get(i) + " has " + size + " bytes, more than the "
-                        + MAX_VALUE_BYTES + " up to which a key is copied by itself");
+                throw new ValueTooLargeException(keys.get(i), size);
             }
             sum += size;
             if (sum <= Math.min(BATCH_BYTES, maxHeapBytes.getAsLong()) || batch.isEmpty()) {
@@ -188,7 +222,7 @@ final class SourceReader implements AutoCloseable {
 
     /** The primary's position, which is past every write that preceded this call. */
     Position position() throws RetryLaterException, InterruptedException {
-        return positionIn(nodes.connectionTo(shard).call(RespCommand.of("INFO", "replication")));
+        return positionIn(nodes.connectionTo(shard).call(INFO));
     }
 
     /** The primary's reply to a command, which may be an error. */
@@ -232,8 +266,7 @@ final class SourceReader implements AutoCloseable {
 
     SourceProcess process() throws RetryLaterException, InterruptedException {
         return SourceProcess.of(
-                call(RespCommand.of("INFO", "server")).info(),
-                call(RespCommand.of("INFO", "replication")).info());
+                call(RespCommand.of("INFO", "server")).info(), call(INFO).info());
     }
 
     /** How many keys the shard has now, in all databases. */
@@ -241,27 +274,16 @@ final class SourceReader implements AutoCloseable {
         return Keyspace.totalKeys(nodes.connectionTo(shard).keyspace());
     }
 
-    private static Value parseValue(DatabaseKey key, Reply reply, ExpiryQuery expiryQuery) throws RetryLaterException {
-        // The replies are DUMP, the expiry, INFO replication, and TIME if the expiry is relative.
-        List<Reply> replies = reply.elements();
-        for (Reply each : replies) {
-            if (each instanceof Reply.Failure failure) {
-                throw new OperatorNeededException("it answered with " + failure.text());
-            }
-        }
-        int expected = expiryQuery == ExpiryQuery.RELATIVE ? 4 : 3;
-        if (replies.size() != expected) {
-            throw new OperatorNeededException(
-                    "its transaction had " + replies.size() + " answers; expected " + expected);
-        }
-        Position position = positionIn(replies.get(2));
+    /** @param replies begin with those to DUMP, the expiry query, and TIME if the expiry is relative */
+    private static Value parseValue(DatabaseKey key, List<Reply> replies, ExpiryQuery expiryQuery, Position position) {
+        long expireAtMillis = expiryQuery.toEpochMillis(
+                replies.get(1), expiryQuery == ExpiryQuery.RELATIVE ? ExpiryQuery.parseTimeMillis(replies.get(2)) : 0);
         return new Value(
                 key,
-                replies.get(0).bytes(),
-                Math.max(
-                        -1,
-                        expiryQuery.toEpochMillis(
-                                replies.get(1), expected == 4 ? ExpiryQuery.parseTimeMillis(replies.get(3)) : 0)),
+                expireAtMillis == ExpiryQuery.NO_SUCH_KEY
+                        ? null
+                        : replies.get(0).bytes(),
+                Math.max(-1, expireAtMillis),
                 position.history(),
                 position.offset());
     }

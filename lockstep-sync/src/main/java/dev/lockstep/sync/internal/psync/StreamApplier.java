@@ -10,7 +10,6 @@ import dev.lockstep.sync.internal.command.ExpectedReply;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.RespCommand;
-import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.KeyDiffersException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
@@ -46,7 +45,7 @@ final class StreamApplier {
     /* Each batch of units is read, mapped to the target's key names, and added to the queues of its target slots, from which it is sent.
      *
      * A cross-slot command, such as RENAME, must find its keys as the source had them. So all earlier commands are applied to its slots
-     * first. If one of its keys is suspect, the command is skipped, and the keys that it would write become suspect too. */
+     * first. If one of its keys is suspect, the keys that it writes become suspect too. */
 
     /** In a cluster, a long queue gives each slot's transaction several commands, which costs the target less. */
     private static final int MAX_QUEUE_BYTES = 32 << 20;
@@ -80,6 +79,7 @@ final class StreamApplier {
     private final TransactionSender sender;
     private final SuspectKeys suspectKeys;
 
+    private final LateWriteDetector lateWrites;
     private final Inspector inspector;
     /** Stops a flush that ran on a source server which the application no longer uses after a failover. */
     private final FlushGuard flushGuard;
@@ -119,6 +119,7 @@ final class StreamApplier {
             ApplyPlanner planner,
             TransactionSender sender,
             SuspectKeys suspectKeys,
+            LateWriteDetector lateWrites,
             Inspector inspector,
             FlushGuard flushGuard,
             @Nullable SlotGate slotGate,
@@ -138,6 +139,7 @@ final class StreamApplier {
         this.sender = sender;
         this.queue = sender.queue();
         this.suspectKeys = suspectKeys;
+        this.lateWrites = lateWrites;
         this.inspector = inspector;
         this.flushGuard = flushGuard;
         this.slotGate = slotGate;
@@ -376,15 +378,18 @@ final class StreamApplier {
      * Reports the commands that their slots applied in an earlier session. They are not sent again, so no reply will show whether they
      * worked.
      */
-    private void reportReplayed(long offset, Map<Integer, List<TargetCommand>> bySlot) {
+    private void reportReplayed(long offset, Map<Integer, List<TargetCommand>> bySlot) throws InterruptedException {
         if (!queue.mayHaveApplied(offset)) {
             return;
         }
-        bySlot.forEach((slot, commands) -> {
-            if (queue.hasApplied(slot, offset)) {
-                commands.forEach(command -> suspectKeys.onReplayed(command.database(), command.args()));
+        for (Map.Entry<Integer, List<TargetCommand>> each : bySlot.entrySet()) {
+            if (queue.hasApplied(each.getKey(), offset)) {
+                for (TargetCommand command : each.getValue()) {
+                    suspectKeys.onReplayed(command.database(), command.args());
+                    lateWrites.onReplayed(command);
+                }
             }
-        });
+        }
     }
 
     /**
@@ -413,20 +418,21 @@ final class StreamApplier {
         // Null if the command names no keys. All slots are then drained.
         CommandEffect.KeyedCommand keyed = crossSlotStep.effect().keyedCommand();
         sender.drain(keyed == null ? null : keyed.slots());
-        RespCommand args = keyed == null ? null : keyed.args();
-        // True if the command uses a suspect key. The keys that it writes are now suspect too, so it is skipped.
-        if (args != null && suspectKeys.propagate(crossSlotStep.database(), args)) {
+        if (keyed == null) {
+            crossSlots.apply(crossSlotStep, steps);
             return;
         }
+        TargetCommand command = new TargetCommand(crossSlotStep.database(), keyed.args(), ExpectedReply.ANY);
+        suspectKeys.propagate(command.database(), command.args());
+        if (queue.mayHaveApplied(steps.offset)) {
+            lateWrites.onReplayed(command);
+        }
         try {
+            LateWriteDetector.PendingChecks checks = lateWrites.prepareCrossSlot(command);
             crossSlots.apply(crossSlotStep, steps);
+            checks.complete();
         } catch (KeyDiffersException e) {
-            if (args == null) {
-                throw new DivergenceException(String.valueOf(e.getMessage()));
-            }
-            suspectKeys.reportMismatch(
-                    new TargetCommand(crossSlotStep.database(), args, ExpectedReply.ANY),
-                    new TargetCommand.Mismatch(String.valueOf(e.getMessage())));
+            suspectKeys.reportMismatch(command, new TargetCommand.Mismatch(String.valueOf(e.getMessage())));
             suspectKeys.addReported();
         }
     }

@@ -7,9 +7,11 @@ import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.CopyMetadata;
 import dev.lockstep.sync.internal.sink.LargeCommandBudget;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.sync.internal.source.PrimaryTimeline;
 import dev.lockstep.sync.internal.spool.Generation;
 import java.io.IOException;
 import java.time.Duration;
@@ -55,6 +57,8 @@ final class StreamFollower {
     private final @Nullable SlotMigrationCoordinator migrations;
 
     private final Owner owner;
+    private final PrimaryTimeline timeline;
+    private final CopyMetadata metadata;
 
     /**
      * @param generation the shard's snapshot and replication stream, buffered on disk
@@ -72,20 +76,22 @@ final class StreamFollower {
         this.generation = generation;
         this.migrations = migrations;
         this.owner = owner;
+        this.timeline = session.source().timeline();
+        this.metadata = new CopyMetadata(session.store(), session.shardNumber());
     }
 
     /**
      * Follows the stream until the owner stops it.
      *
      * @param suspectKeys includes the keys from before a reconnect
-     * @param expiries remembers when keys expire in the target, also from before a reconnect
      * @param expiringKeys lists the keys whose extended expiry times must be restored
      * @param flushGuard stops a flush from a source server that the application no longer uses
      */
-    void run(SuspectKeys suspectKeys, ExpiryTable expiries, ExpiringKeys expiringKeys, FlushGuard flushGuard)
+    void run(SuspectKeys suspectKeys, ExpiringKeys expiringKeys, FlushGuard flushGuard)
             throws RetryLaterException, InterruptedException, IOException {
         ShardRecord record = recordWriter.record();
         generation.releaseSnapshot();
+        session.progress().onStreamStart(record.offset(), readSyncedAgo());
         ApplyQueue<TargetNode> queue = new ApplyQueue<>(
                 record.offset(),
                 session.primaries().roundTripTime().scaleBatchSize(MAX_TRANSACTION_COMMANDS),
@@ -99,7 +105,7 @@ final class StreamFollower {
                 session.suspectKeyStore().read(context.selection()), record.phase() != ShardRecord.Phase.CATCH_UP);
         session.reader().measureRoundTripTime();
         // Marks a key as suspect if it expired in the target before a write reached it.
-        LateWriteDetector lateWrites = new LateWriteDetector(session, expiries, suspectKeys);
+        LateWriteDetector lateWrites = new LateWriteDetector(session, suspectKeys);
         ApplyPlanner planner = new ApplyPlanner(
                 new CommandAdapter(
                         context.targetCapabilities(),
@@ -107,7 +113,7 @@ final class StreamFollower {
                         new AllowedLosses(context.allowedLosses(), context.warnings())),
                 context.selection(),
                 context.wallClockMillis(),
-                generation.arrivals());
+                offset -> timeline.partAt(offset, generation.arrivals()));
         // The keys that permit this process to write must not be moved by a replicated SWAPDB.
         planner.keepInDatabaseZero(context.fence()::keys);
         if (session.reader().isRedisBefore7()) {
@@ -115,8 +121,7 @@ final class StreamFollower {
         } else if (!context.targetFormat().supports(RdbFormat.REDIS_7)) {
             planner.setLegacyXclaim(ApplyPlanner.LegacyXclaim.TARGET_ONLY);
         }
-        CatchUp catchUp =
-                new CatchUp(recordWriter, planner, suspectKeys, lateWrites, expiringKeys, session, generation);
+        CatchUp catchUp = new CatchUp(recordWriter, planner, lateWrites, expiringKeys, session, generation);
         CommandStream stream = new CommandStream(
                 generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK_BYTES);
         LargeCommandBudget.Reservation reservation =
@@ -129,6 +134,7 @@ final class StreamFollower {
                 planner,
                 new TransactionSender(session, queue, record.copyId(), suspectKeys, lateWrites, owner::onDiverged),
                 suspectKeys,
+                lateWrites,
                 catchUp,
                 flushGuard,
                 migrations == null ? null : migrations.slotGate(),
@@ -148,7 +154,8 @@ final class StreamFollower {
         // The offset that the target's replicas have confirmed, and that therefore survives a failover of the target.
         DurableOffset durable =
                 new DurableOffset(session.replicaWait(), recordWriter.record().offset(), context.nowNanos());
-        KeyRepair repair = new KeyRepair(session, applier, suspectKeys, lateWrites, recordWriter, migrations);
+        KeyRepair repair =
+                new KeyRepair(session, applier, suspectKeys, lateWrites.expiries(), recordWriter, migrations);
         StallDetector stallDetector =
                 new StallDetector(generation.endOffset() - applier.appliedOffset(), context.nowNanos());
         // Whether this shard's stream covers exactly the slots that the shard owns, with no import in progress.
@@ -164,13 +171,20 @@ final class StreamFollower {
                 session.armLossGuard();
                 lossGuardArmed = true;
             }
+            Latencies latencies = session.latencies();
+            session.progress().setMaxLiveLag(LiveDecision.maxLiveLagMillis(latencies));
             // After a restart, the stored phase LIVE only describes the earlier process, so it is not reported until
             // the stream arrives.
             if (recordWriter.phase() != ShardRecord.Phase.LIVE
                     || session.source().isStreaming()) {
                 session.progress().setPhase(recordWriter.phase());
             }
-            lateWrites.enableIfHighLatency();
+            lateWrites.onProgress(
+                    timeline.lastSampleUpTo(applier.appliedOffset()), catchUp.stage() == LiveDecision.Stage.DELAYING);
+            if (lateWrites.expiries().isScanPageDue()) {
+                applier.drain();
+                lateWrites.expiries().scanNextPage();
+            }
             applier.applyAvailable(catchUp.mayWaitForStream());
             session.checkHealth(generation);
             if (migrations != null) {
@@ -188,7 +202,6 @@ final class StreamFollower {
                             applier.appliedOffset(),
                             generation.endOffset(),
                             applier.unitCount());
-            Latencies latencies = session.latencies();
             // The allowance is the delay that network latency alone explains.
             boolean isKeepingUp = applyDelay.isKeepingUp(
                     applier.appliedOffset(), generation.endOffset(), latencies.allowanceMillis());
@@ -219,6 +232,9 @@ final class StreamFollower {
             // before it.
             if (durable.poll(applier.appliedOffset(), context.nowNanos())) {
                 applier.awaitSuspectKeysStored();
+                long syncedOffset = Math.min(durable.offset(), suspectKeys.consistentOffset());
+                writeSyncedAt(syncedOffset);
+                timeline.release(syncedOffset);
                 recordWriter.write(recordWriter
                         .record()
                         .withPosition(
@@ -228,5 +244,25 @@ final class StreamFollower {
                 generation.release(durable.offset());
             }
         }
+    }
+
+    /** Stores up to when the target has all writes, so that the next process counts its downtime as lag. */
+    private void writeSyncedAt(long offset) {
+        PrimaryTimeline.Sample reached = timeline.lastSampleUpTo(offset);
+        if (reached != null) {
+            long ageMillis = TimeUnit.NANOSECONDS.toMillis(context.nowNanos() - reached.sentNanos());
+            metadata.writeAsync(
+                    CopyMetadata.Field.SYNCED,
+                    Long.toString(context.wallClockMillis().getAsLong() - ageMillis));
+        }
+    }
+
+    /** Null if no time is stored, or a full copy has outdated it. */
+    private @Nullable Duration readSyncedAgo() throws RetryLaterException, InterruptedException {
+        String millis =
+                recordWriter.phase() == ShardRecord.Phase.CATCH_UP ? null : metadata.read(CopyMetadata.Field.SYNCED);
+        return millis == null || !millis.matches("\\d{1,13}")
+                ? null
+                : Duration.ofMillis(context.wallClockMillis().getAsLong() - Long.parseLong(millis));
     }
 }

@@ -17,6 +17,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -66,6 +67,12 @@ final class SuspectKeys {
      */
     private final Map<DatabaseKey, Set<ByteBuffer>> fields = new HashMap<>();
 
+    /** The suspect keys of which nothing shows that they differ. They are not worth a full copy. */
+    private final Set<DatabaseKey> precautionary = new HashSet<>();
+
+    /** The keys that were too large for a precautionary repair. */
+    private final Set<DatabaseKey> exempt = new HashSet<>();
+
     private final Queue<Report> reports = new ConcurrentLinkedQueue<>();
     private final KeySelection selection;
     /** Whether keys could expire in the target before the reconnect, so that a replayed TTL renewal may have come too late. */
@@ -96,12 +103,9 @@ final class SuspectKeys {
 
     /** The fields of an HPEXPIREAT, the only command whose reply says for each field whether it exists. */
     private static Set<ByteBuffer> fieldsOf(RespCommand args) {
-        int index = 3;
-        while (!args.argEquals(index, "FIELDS")) {
-            index++;
-        }
+
         Set<ByteBuffer> names = new HashSet<>();
-        for (int i = index + 2; i < args.argCount(); i++) {
+        for (int i = FieldExpiries.firstFieldIndex(args); i < args.argCount(); i++) {
             names.add(ByteBuffer.wrap(args.bytes(i)));
         }
         return names;
@@ -134,6 +138,7 @@ final class SuspectKeys {
      * @throws DivergenceException if there are too many suspect keys, so that a new full copy is needed
      */
     void add(DatabaseKey key) {
+        precautionary.remove(key);
         fields.remove(key);
         if (selection.selectsUserKey(key) && offsetBySuspectKey.putIfAbsent(key, appliedOffset) == null) {
             unpersisted.add(key);
@@ -143,6 +148,21 @@ final class SuspectKeys {
                         + (maxKeys < MAX_KEYS ? ". A larger heap (-Xmx) has room for more" : ""));
             }
         }
+    }
+
+    /** Adds the keys that a command writes as a precaution. */
+    void addPrecautionary(int database, RespCommand args) {
+        addWritten(Objects.requireNonNull(ReplicatedCommand.of(args)), database, args, /* isPrecaution= */ true);
+    }
+
+    /** Gives up the repair of a key, now and later, if that is only a precaution. Returns whether it is. */
+    boolean exemptIfPrecautionary(DatabaseKey key) {
+        boolean isPrecaution = precautionary.contains(key);
+        if (isPrecaution) {
+            exempt.add(key);
+            markRepaired(key);
+        }
+        return isPrecaution;
     }
 
     private long maxKeys() {
@@ -207,26 +227,29 @@ final class SuspectKeys {
         }
         // SORT may read keys that it does not name.
         boolean usesSuspectKey = command == ReplicatedCommand.SORT;
-        // The destination database of a MOVE or COPY; -1 if there is none.
-        int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
-        for (int keyIndex : command.keyPositions().indexesIn(args)) {
-            usesSuspectKey |= contains(database, args, keyIndex)
-                    || (otherDatabase >= 0 && contains(otherDatabase, args, keyIndex));
+        boolean isPrecaution = !usesSuspectKey || precautionary.size() == offsetBySuspectKey.size();
+        for (DatabaseKey key : keysOf(database, args)) {
+            if (contains(key)) {
+                usesSuspectKey = true;
+                isPrecaution &= precautionary.contains(key);
+            }
         }
         if (usesSuspectKey) {
-            for (int keyIndex : command.writtenKeyIndexes(args)) {
-                addWritten(database, args, keyIndex);
-                if (otherDatabase >= 0) {
-                    addWritten(otherDatabase, args, keyIndex);
-                }
-            }
+            addWritten(command, database, args, isPrecaution);
         }
         return usesSuspectKey;
     }
 
-    private void addWritten(int database, RespCommand args, int keyIndex) {
-        if (!contains(database, args, keyIndex)) {
-            add(DatabaseKey.of(database, args.bytes(keyIndex)));
+    private void addWritten(ReplicatedCommand command, int database, RespCommand args, boolean isPrecaution) {
+        for (DatabaseKey key : keysAt(command.writtenKeyIndexes(args), command, database, args)) {
+            if (!contains(key) && !(isPrecaution && exempt.contains(key))) {
+                add(key);
+                if (isPrecaution && contains(key)) {
+                    precautionary.add(key);
+                }
+            } else if (!isPrecaution) {
+                precautionary.remove(key);
+            }
         }
     }
 
@@ -239,26 +262,26 @@ final class SuspectKeys {
         }
     }
 
-    private boolean contains(int database, RespCommand args, int keyIndex) {
-        return offsetBySuspectKey.containsKey(new DatabaseKey(database, args.view(keyIndex)));
-    }
-
     boolean contains(DatabaseKey key) {
         return offsetBySuspectKey.containsKey(key);
     }
 
     private static List<DatabaseKey> keysOf(int database, RespCommand args) {
-        List<DatabaseKey> commandKeys = new ArrayList<>();
         ReplicatedCommand command = ReplicatedCommand.of(args);
-        if (command != null) {
-            int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
-            for (int keyIndex : command.keyPositions().indexesIn(args)) {
-                DatabaseKey key = DatabaseKey.of(database, args.bytes(keyIndex));
-                if (!key.isMetadataKey()) {
-                    commandKeys.add(key);
-                    if (otherDatabase >= 0) {
-                        commandKeys.add(DatabaseKey.of(otherDatabase, args.bytes(keyIndex)));
-                    }
+        return command == null ? List.of() : keysAt(command.keyPositions().indexesIn(args), command, database, args);
+    }
+
+    /** The keys of a MOVE or COPY count in both of its databases. */
+    private static List<DatabaseKey> keysAt(
+            int[] keyIndexes, ReplicatedCommand command, int database, RespCommand args) {
+        List<DatabaseKey> commandKeys = new ArrayList<>(keyIndexes.length);
+        int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
+        for (int keyIndex : keyIndexes) {
+            DatabaseKey key = DatabaseKey.of(database, args.bytes(keyIndex));
+            if (!key.isMetadataKey()) {
+                commandKeys.add(key);
+                if (otherDatabase >= 0) {
+                    commandKeys.add(new DatabaseKey(otherDatabase, key.name()));
                 }
             }
         }
@@ -290,6 +313,7 @@ final class SuspectKeys {
 
     /** The key equals the source's again. */
     void markRepaired(DatabaseKey key) {
+        precautionary.remove(key);
         fields.remove(key);
         offsetBySuspectKey.remove(key);
     }
@@ -313,6 +337,7 @@ final class SuspectKeys {
     /** Clears everything, for a new full copy. */
     void clear() {
         reports.clear();
+        precautionary.clear();
         fields.clear();
         offsetBySuspectKey.clear();
         unpersisted.clear();

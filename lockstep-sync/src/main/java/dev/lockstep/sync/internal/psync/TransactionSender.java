@@ -156,7 +156,12 @@ final class TransactionSender {
         long bytes = 0;
         for (ApplyQueue.Transaction transaction : transactions) {
             // Encodes the transaction, checks its replies, and reports unexpected replies to suspectKeys.
-            SentTransaction each = new SentTransaction(transaction, suspectKeys, batch.onComplete);
+            SentTransaction each = new SentTransaction(
+                    transaction,
+                    lateWrites.prepare(
+                            transaction.commands(), primary.connection().expiryQuery()),
+                    suspectKeys,
+                    batch.onComplete);
             batch.sent.add(each);
             commands += transaction.commands().size();
             replies += each.replyCount();
@@ -218,7 +223,7 @@ final class TransactionSender {
      */
     private void receive(TargetNode primary, TransactionOutcome outcome)
             throws RetryLaterException, InterruptedException {
-        ApplyQueue.Transaction transaction = outcome.transaction();
+        ApplyQueue.Transaction transaction = outcome.sent().transaction();
 
         Reply.Failure refusal = outcome.refusal();
         if (refusal != null && refusal.isTransient()) {
@@ -234,7 +239,7 @@ final class TransactionSender {
                     "the transaction up to offset " + transaction.endOffset() + " went wrong: " + outcome.execError());
         }
         suspectKeys.addReported();
-        lateWrites.onCommitted(transaction.commands());
+        lateWrites.onCommitted(outcome.sent().checked(), outcome.sent().replies());
         // A key that was computed from a suspect key becomes suspect too.
         if (!suspectKeys.isEmpty()) {
             transaction.commands().forEach(command -> suspectKeys.propagate(command.database(), command.args()));

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.sink;
 
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import org.jspecify.annotations.Nullable;
@@ -16,6 +17,8 @@ public final class CopyMetadata {
         PARENT(true),
         /** For each shard: how many keys each server of the target had evicted when its full copy began. */
         EVICTED(true),
+        /** For each shard: the epoch millisecond up to which the target has the writes of its primary. */
+        SYNCED(true),
         /** The addresses that the user had given for the source when a shard was last live. */
         SOURCE(false),
         /** The number and the server of a shard that has lost its data, until the user accepts that or the shard is live. */
@@ -50,6 +53,11 @@ public final class CopyMetadata {
 
     public void write(Field field, String text) throws RetryLaterException, InterruptedException {
         connection.call("HSET", key, fieldName(field), text);
+    }
+
+    /** Writes a field whose loss does no harm, without waiting for the reply. */
+    public void writeAsync(Field field, String text) {
+        connection.send(RespCommand.of("HSET", key, fieldName(field), text));
     }
 
     public void remove(Field field) throws RetryLaterException, InterruptedException {

@@ -24,17 +24,18 @@ public final class MemoryBudget {
         /** The names of keys that may differ in the target and must be copied again. */
         SUSPECT_KEYS(4),
         /**
-         * The values of the keys that are copied again. A lagging copy reads no such values, so this budget overlaps with the next three.
+         * The values of the keys that are copied again. A lagging copy reads no such values, so this budget overlaps with the next one.
          */
         REPAIRS(8),
-        /** While the copy lags: the hashes of the keys that the target lacked. */
-        MISSING_KEYS(8),
-        /** While the copy lags: the hashes of the keys that the target had. */
-        PRESENT_KEYS(32),
+
         /** While the copy lags: the keys whose expiry times were extended by a grace period. */
         GRACED_KEYS(12),
-        /** Over a high-latency link: the expiry times that the copy has written. */
-        EXPIRY_TIMES(16);
+        /** When keys expire in the target. */
+        EXPIRY_TIMES(7),
+        /** When hash fields expire in the target. */
+        FIELD_EXPIRY_TIMES(64),
+        /** The keys that a write did not find in the target. */
+        MISSING_KEYS(64);
 
         /** All shards together get the heap size divided by this. */
         private final int heapDivisor;

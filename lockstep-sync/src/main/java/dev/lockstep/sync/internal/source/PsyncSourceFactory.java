@@ -38,6 +38,11 @@ public final class PsyncSourceFactory {
         return new PsyncSource(opener, source.nextLoop(), nodesOf(shard), spool, settings, listener);
     }
 
+    /** Starts to poll the offset of a shard's primary. The caller closes the poller. */
+    public PrimaryPoller pollPrimary(String shard, LongSupplier nanoClock) {
+        return new PrimaryPoller(source, opener, shard, nanoClock, settings.wallClockMillis());
+    }
+
     /** False also for a shard that has left, or whose only node has become a replica. */
     public boolean hasSlots(String name) {
         Shard shard = source.shard(name);

@@ -38,7 +38,7 @@ class ApplyPlannerTest {
                 new CommandAdapter(target, new RdbFormat(10), new AllowedLosses(Set.of(), warning -> {})),
                 KeySelection.ALL,
                 () -> 1_000_000,
-                new ArrivalTimes());
+                new ArrivalTimes()::partAt);
     }
 
     private static List<String> texts(ApplyPlan plan, int slot) {

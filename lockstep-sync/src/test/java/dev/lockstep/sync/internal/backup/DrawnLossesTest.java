@@ -364,7 +364,7 @@ class DrawnLossesTest {
             for (int i = 0; i < shards; i++) {
                 MadeBackup.Shard shard = made.shard(i);
                 observer.see(new IncidentTracker.Flush(
-                        i, shard.run, new Position(shard.history, shard.offset), "FLUSHALL", 0, time));
+                        i, shard.run, new Position(shard.history, shard.offset), "FLUSHALL", 0, time, time));
                 shard.write("FLUSHALL");
                 remaining[i] = 0;
             }

@@ -38,7 +38,13 @@ class IncidentTrackerTest {
     private static IncidentTracker.Flush flush(MadeBackup made, int number) throws IOException {
         MadeBackup.Shard shard = made.shard(number);
         IncidentTracker.Flush flush = new IncidentTracker.Flush(
-                number, shard.run, new Position(shard.history, shard.offset), "FLUSHALL", 0, made.now.plusMillis(500));
+                number,
+                shard.run,
+                new Position(shard.history, shard.offset),
+                "FLUSHALL",
+                0,
+                made.now.plusMillis(500),
+                made.now.plusMillis(500));
         shard.write("FLUSHALL").keys = 0;
         return flush;
     }

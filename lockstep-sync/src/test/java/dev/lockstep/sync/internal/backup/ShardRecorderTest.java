@@ -28,6 +28,7 @@ class ShardRecorderTest {
                             (spool, listener) -> {
                                 throw new IllegalStateException(failure.join());
                             },
+                            null,
                             () -> true)
                     .start();
             try {

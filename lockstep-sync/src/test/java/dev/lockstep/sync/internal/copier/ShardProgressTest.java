@@ -6,6 +6,8 @@ import dev.lockstep.sync.SyncListener;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.source.PrimaryTimeline;
+import dev.lockstep.topology.Position;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -14,24 +16,29 @@ class ShardProgressTest {
 
     private final List<String> events = new ArrayList<>();
     private long nanos;
+    private final PrimaryTimeline timeline = new PrimaryTimeline(() -> nanos);
 
-    private final ShardProgress progress = new ShardProgress("shard", () -> nanos, new CopyEvents(new SyncListener() {
-        @Override
-        public void phase(String shard, SyncProgress.Phase phase) {
-            events.add(shard + " " + phase);
-        }
+    private final ShardProgress progress = new ShardProgress(
+            "shard",
+            () -> nanos,
+            new CopyEvents(new SyncListener() {
+                @Override
+                public void phase(String shard, SyncProgress.Phase phase) {
+                    events.add(shard + " " + phase);
+                }
 
-        @Override
-        public void hindered(String shard, String why) {
-            events.add(shard + " " + why);
-        }
+                @Override
+                public void hindered(String shard, String why) {
+                    events.add(shard + " " + why);
+                }
 
-        @Override
-        public void ended(String shard, RuntimeException why) {
-            events.add(shard + " " + why.getMessage());
-            throw new IllegalStateException("a listener that fails");
-        }
-    }));
+                @Override
+                public void ended(String shard, RuntimeException why) {
+                    events.add(shard + " " + why.getMessage());
+                    throw new IllegalStateException("a listener that fails");
+                }
+            }),
+            timeline);
 
     @Test
     void aDelayIsShownOnlyWhileTheCopyCatchesUpAndNothingStallsIt() {
@@ -103,7 +110,8 @@ class ShardProgressTest {
         progress.onStreamProgress(100, 100, 100, 1);
         nanos += 60_000_000_000L;
         assertThat(progress.toLane().lagMillis()).as("while the source is idle").isZero();
-        progress.onSourceOffset(150);
+        timeline.onPollSent();
+        timeline.onReply(new Position("a".repeat(40), 150), 0);
         assertThat(progress.toLane(150, phase -> "", ""))
                 .returns(150L, SyncProgress.Lane::written)
                 .returns(0L, SyncProgress.Lane::lagMillis);
@@ -116,5 +124,8 @@ class ShardProgressTest {
         assertThat(progress.toLane().lagMillis())
                 .as("while that write does not arrive")
                 .isEqualTo(5_000);
+
+        progress.setMaxLiveLag(1_000);
+        assertThat(progress.toLane().phase()).isEqualTo(SyncProgress.Phase.CATCH_UP);
     }
 }

@@ -1,47 +1,62 @@
 package dev.lockstep.sync.internal.psync;
 
-import static dev.lockstep.sync.internal.command.Resp.ascii;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.sync.internal.key.SipHash;
-import dev.lockstep.sync.internal.sink.ExpiryGrace;
-import java.nio.ByteBuffer;
-import java.util.stream.IntStream;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 class ExpiryTableTest {
 
-    private static final long NOW = 1_800_000_000_000L;
-    private static final long HOUR = 3_600_000;
+    private static final int BYTES = 256 << 10;
 
-    private final ExpiryTable table = new ExpiryTable(new SipHash(1, 2), Long.MAX_VALUE);
+    private final ExpiryTable table = new ExpiryTable(() -> BYTES);
 
-    private static ByteBuffer key(Object name) {
-        return ByteBuffer.wrap(ascii(String.valueOf(name)));
+    @Test
+    void aTimeBeforeTheHorizonNoLongerMatters() {
+        table.put(2, 1_000);
+        table.setHorizon(1_000);
+        assertThat(table.get(2)).isEqualTo(1_000);
+        assertThat(table.get(4)).isEqualTo(ExpiryTable.UNKNOWN);
+        assertThat(table.isEmpty()).isFalse();
+
+        table.setHorizon(1_001);
+        assertThat(table.get(2)).isEqualTo(ExpiryTable.NONE);
+        assertThat(table.isEmpty()).isTrue();
     }
 
     @Test
-    void aKeyHasTheTimeThatWasPutLast() {
-        assertThat(table.remove(0, key("a"))).isEqualTo(ExpiryTable.UNKNOWN);
-        table.put(0, key("a"), NOW + 1, NOW);
-        table.put(0, key("a"), NOW + 2, NOW);
-        table.put(0, key("graced"), NOW + 1, NOW);
-        table.put(0, key("graced"), ExpiryGrace.withGrace(NOW + 1), NOW);
-
-        assertThat(table.remove(1, key("a"))).isEqualTo(ExpiryTable.UNKNOWN);
-        assertThat(table.remove(0, key("a"))).isEqualTo(NOW + 2);
-        assertThat(table.remove(0, key("a"))).isEqualTo(ExpiryTable.UNKNOWN);
-        assertThat(table.remove(0, key("graced"))).isEqualTo(ExpiryTable.UNKNOWN);
+    void anyNumberOfKeysFitsIfFewLiveAtOnce() {
+        Random random = new Random(1);
+        for (int now = 1; now < 500_000; now++) {
+            table.setHorizon(now);
+            table.put(random.nextLong(), now + 2_000);
+            assertThat(table.isComplete()).isTrue();
+        }
     }
 
     @Test
-    void ofTooManyKeysItKeepsThoseThatExpireSoonest() {
-        IntStream.range(0, 500_000).forEach(i -> table.put(0, key("stale" + i), NOW - HOUR, NOW - HOUR));
-        IntStream.range(0, 500_000).forEach(i -> table.put(0, key("before" + i), NOW + HOUR, NOW));
-        IntStream.range(0, 10_000).forEach(i -> table.put(0, key(i), NOW + i, NOW));
-        IntStream.range(0, 10_000).forEach(i -> table.put(0, key("after" + i), NOW + HOUR, NOW));
+    void aFullTableIsIncompleteUntilTheEvictedTimesHavePassed() {
+        Random random = new Random(1);
+        long[] hashes = random.longs(50_000).toArray();
+        Map<Long, Long> times = new HashMap<>();
+        for (int i = 0; i < 200_000; i++) {
+            long hash = hashes[random.nextInt(hashes.length)];
+            times.put(hash, 1L + random.nextInt(10_000));
+            table.put(hash, times.get(hash));
+        }
+        assertThat(table.isComplete()).isFalse();
+        times.forEach((hash, time) -> assertThat(table.get(hash)).isIn(time, ExpiryTable.UNKNOWN));
 
-        assertThat(IntStream.range(0, 10_000).filter(i -> table.remove(0, key(i)) != NOW + i))
-                .isEmpty();
+        long horizon = 1;
+        while (!table.isComplete()) {
+            table.setHorizon(++horizon);
+        }
+        long completeFrom = horizon;
+        times.values().removeIf(time -> time < completeFrom);
+        assertThat(times)
+                .isNotEmpty()
+                .allSatisfy((hash, time) -> assertThat(table.get(hash)).isEqualTo(time));
     }
 }

@@ -14,7 +14,9 @@ class LiveDecisionTest {
     @CsvSource({
         // case, stage, arrives, lag, prompt, slots settled, reached the source, step
         "it has caught up,                 DELAYING,  true,  0,    true,  true,  true,  RESTORE_TIMES",
-        "more may be in transit,           DELAYING,  true,  0,    true,  true,  false, ASK_SOURCE",
+        "more may be in transit,           DELAYING,  true,  0,    true,  true,  false, STAY",
+        "the lag is before the spool,      DELAYING,  true,  801,  true,  true,  true,  STAY",
+        "a short steady lag is caught up,  DELAYING,  true,  800,  true,  true,  true,  RESTORE_TIMES",
         "a backlog waits,                  DELAYING,  true,  500,  false, true,  true,  STAY",
         "slots are on their way,           DELAYING,  true,  0,    true,  false, true,  STAY",
         "all is applied but nothing comes, DELAYING,  false, 0,    true,  true,  true,  STAY",

@@ -1,0 +1,65 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.apply.TargetCommand;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.failure.DivergenceException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import java.util.List;
+import java.util.function.BooleanSupplier;
+
+/** Marks the keys of late writes as suspect, or warns if the source does not allow their repair. Confined to one thread. */
+final class LateWriteRepairs {
+
+    private final CopySession session;
+    private final SuspectKeys suspectKeys;
+    private final BooleanSupplier isLagging;
+    private boolean hasTriedToRead;
+    private boolean canReadSource = true;
+
+    LateWriteRepairs(CopySession session, SuspectKeys suspectKeys, BooleanSupplier isLagging) {
+        this.session = session;
+        this.suspectKeys = suspectKeys;
+        this.isLagging = isLagging;
+    }
+
+    /**
+     * Marks one key of a command, and the keys that the command writes. If the source's keys cannot be read, that forces a full copy. A
+     * lagging copy accepts this; a live one could need one after another, so it only warns.
+     */
+    void add(TargetCommand command, int keyIndex) throws InterruptedException {
+        DatabaseKey key = DatabaseKey.of(command.database(), command.args().bytes(keyIndex));
+        if (canRead(key) || isLagging.getAsBoolean()) {
+            suspectKeys.add(key);
+            suspectKeys.propagate(command.database(), command.args());
+        }
+    }
+
+    /** Marks the keys that a command writes, although nothing shows that it was late. */
+    void addPrecautionary(TargetCommand command) throws InterruptedException {
+        if (canRead(command.firstKey())) {
+            suspectKeys.addPrecautionary(command.database(), command.args());
+        }
+    }
+
+    private boolean canRead(DatabaseKey key) throws InterruptedException {
+        KeySelection selection = session.context().selection();
+        if (!hasTriedToRead && selection.selectsUserKey(key)) {
+            hasTriedToRead = true;
+            try {
+                new KeyTranslator(session.reader(), selection).read(List.of(key));
+            } catch (DivergenceException e) {
+                canReadSource = false;
+                session.context()
+                        .warnings()
+                        .accept(
+                                "Keys that expire in the target before a write reaches them may differ, because "
+                                        + e.getMessage()
+                                        + ". Grant the source's user +dump +pexpiretime +memory|usage +multi +exec, and run lockstep verify");
+            } catch (RetryLaterException | SourceReader.ValueTooLargeException e) {
+                // the repair handles both
+            }
+        }
+        return canReadSource;
+    }
+}
