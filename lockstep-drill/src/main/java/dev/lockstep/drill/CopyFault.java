@@ -39,7 +39,13 @@ public enum CopyFault {
     ATOMIC_SOURCE_MOVE("slots of the source moved by an atomic migration"),
     CANCELLED_SOURCE_MOVE("an atomic migration in the source cancelled after its snapshot"),
     ATOMIC_TARGET_MOVE("slots of the target moved by an atomic migration"),
-    CANCELLED_TARGET_MOVE("an atomic migration in the target cancelled after its snapshot");
+    CANCELLED_TARGET_MOVE("an atomic migration in the target cancelled after its snapshot"),
+    /** Outlasts the TTL of keys that are renewed meanwhile, as do the next four. */
+    PAUSE_SOURCE_REPLICAS("the replicas of the source paused, so that they lag"),
+    SLOW_SOURCE_LINK("the links between the source and the copier delayed"),
+    PAUSE_TARGET("the primaries of the target paused, so that the spool fills"),
+    SLOW_TARGET_LINK("the links between the copier and the target delayed"),
+    STOP_COPIER("the copier killed with SIGKILL, another one started seconds later");
 
     private static final String ALL_ID = "all";
     private static final String DEFAULTS_ID = "usual";

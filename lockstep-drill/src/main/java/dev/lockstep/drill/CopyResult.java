@@ -46,7 +46,7 @@ public record CopyResult(
         @Nullable CutOver cutOver) {
 
     private static final Set<CopyFault> COPIER_KILL_FAULTS =
-            Set.of(CopyFault.KILL_COPIER, CopyFault.KILL_MEMBER, CopyFault.REPLACE_MEMBER);
+            Set.of(CopyFault.KILL_COPIER, CopyFault.STOP_COPIER, CopyFault.KILL_MEMBER, CopyFault.REPLACE_MEMBER);
 
     /** The round-trip times between the copier and the servers of each side. */
     public record Distances(Duration source, Duration target) {}

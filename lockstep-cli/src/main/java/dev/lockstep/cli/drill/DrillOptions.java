@@ -128,7 +128,7 @@ final class DrillOptions {
             paramLabel = "LIST",
             description =
                     "The faults to draw from, separated by commas; default all. With --workload sync the default is usual:"
-                            + " all but empty-source and exchange-source; with --workload database all that strike a primary"
+                            + " all but empty-source, exchange-source and those that cause lag; with --workload database all that strike a primary"
                             + " or move slots. Atomic and cancelled moves must be named. An unknown name prints the list.",
             order = 3)
     private @Nullable String faults;

@@ -119,13 +119,13 @@ public final class CopyExecution implements AutoCloseable {
         CopyPlan plan = CopyPlan.of(settings);
         listener.onPhase("starting servers: " + plan.source().id() + " and "
                 + plan.target().id());
-        // Start the target in parallel with the source. Its links are never cut (false), and it allows PSYNC (null).
+        // Start the target in parallel with the source. It allows PSYNC (null).
         // distances() holds the simulated round-trip times.
         CompletableFuture<CopySide> targetStartup = CompletableFuture.supplyAsync(() -> CopySide.start(
                 "target",
                 plan.target(),
                 CopySide.DEFAULT_SHARDS,
-                false,
+                plan.has(Trait.SLOWS_LINKS),
                 plan.distances().target(),
                 settings.serverBin(),
                 plan.has(CopyFaultTable.Trait.ATOMIC_MIGRATION),
@@ -349,6 +349,7 @@ public final class CopyExecution implements AutoCloseable {
         List<String> behind = inSync ? List.of() : List.of("after " + Formats.duration(LIVE_TIMEOUT) + ": " + state);
         verifier.add(CopyChecks.finding("in step at the end", 1, behind));
         emptySourceFault.findings().forEach(verifier::add);
+        injector.lagFaults().findings().forEach(verifier::add);
         listener.onPhase("cutting over");
         CopyCutOver cutOver = new CopyCutOver(source, target, copiers, waiter, verifier);
         CopyResult.CutOver cutOverResult = cutOver.run(plan.sourceAllowsPause(), listener);

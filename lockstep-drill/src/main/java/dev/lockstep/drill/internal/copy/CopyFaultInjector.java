@@ -47,6 +47,7 @@ final class CopyFaultInjector {
     private final Copier copier;
 
     private final MemberFaults memberFaults;
+    private final LagFaults lagFaults;
     private final EmptySourceFault emptySourceFault;
     /** The faults for a source that refuses PSYNC: broken change notifications, FLUSHDB and SWAPDB. */
     private final KeyByKeyFaults keyByKeyFaults;
@@ -68,6 +69,7 @@ final class CopyFaultInjector {
         this.copiers = copiers;
         this.copier = copiers.get(0);
         this.memberFaults = new MemberFaults(copiers, waiter, onCopierKilled);
+        this.lagFaults = new LagFaults(source, target, waiter);
         this.waiter = waiter;
         this.emptySourceFault = emptySourceFault;
         this.keyByKeyFaults = new KeyByKeyFaults(source, target, waiter);
@@ -83,6 +85,10 @@ final class CopyFaultInjector {
 
     MemberFaults memberFaults() {
         return memberFaults;
+    }
+
+    LagFaults lagFaults() {
+        return lagFaults;
     }
 
     KeyByKeyFaults keyByKeyFaults() {
@@ -161,6 +167,10 @@ final class CopyFaultInjector {
     String restartCopier(PlannedFault planned) throws InterruptedException {
         replaceCopier((int) planned.duration().toMillis());
         return "the copier";
+    }
+
+    String stopCopier(PlannedFault planned) throws InterruptedException {
+        return lagFaults.inject(planned, "the copier", () -> onCopierKilled.accept(copier.kill()), copier::start);
     }
 
     private void replaceCopier(int pauseMillis) throws InterruptedException {

@@ -14,7 +14,7 @@ public final class CopyFaultRequirements {
     /** Whether the fault applies to a copy between these kinds of deployments. */
     public static boolean isApplicable(CopyFault fault, Kind from, Kind to) {
         return switch (fault) {
-            case LOSE_SOURCE -> from != Kind.STANDALONE;
+            case LOSE_SOURCE, PAUSE_SOURCE_REPLICAS -> from != Kind.STANDALONE;
             case MOVE_TARGET_SLOTS, ATOMIC_TARGET_MOVE, CANCELLED_TARGET_MOVE -> to == Kind.CLUSTER;
             case MOVE_SOURCE_SLOTS, ATOMIC_SOURCE_MOVE, CANCELLED_SOURCE_MOVE -> from == Kind.CLUSTER;
             default -> true;

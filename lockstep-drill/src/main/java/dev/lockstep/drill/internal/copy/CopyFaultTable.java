@@ -35,6 +35,8 @@ final class CopyFaultTable {
         NEEDS_LIVE_COPY,
         /** The fault cuts connections between the source's servers, which must therefore run behind proxies. */
         CUTS_LINKS,
+        /** The fault delays the copier's connections, so both sides must run behind proxies. */
+        SLOWS_LINKS,
         /** The servers must support atomic slot migration. */
         ATOMIC_MIGRATION,
         /** The fault targets one member (one of several copier processes), while other faults continue. */
@@ -56,6 +58,8 @@ final class CopyFaultTable {
             return traits.contains(trait);
         }
     }
+
+    private static final DurationRange LONGER_THAN_TTL = millis(2_000, 4_000);
 
     private CopyFaultTable() {}
 
@@ -96,6 +100,16 @@ final class CopyFaultTable {
                         .with(Trait.LOSES_WRITES, Trait.STOPS_WRITES, Trait.NEEDS_LIVE_COPY);
             case EXCHANGE_SOURCE ->
                 row(NO_TIME, CopyFaultInjector::exchangeSource).with(Trait.STOPS_WRITES);
+            case PAUSE_SOURCE_REPLICAS ->
+                row(LONGER_THAN_TTL, (injector, planned) -> injector.lagFaults().pauseSourceReplicas(planned))
+                        .with(Trait.NEEDS_LIVE_COPY);
+            case SLOW_SOURCE_LINK -> slowLinks(CopyFaultInjector::source);
+            case PAUSE_TARGET ->
+                row(LONGER_THAN_TTL, (injector, planned) -> injector.lagFaults().pauseTarget(planned))
+                        .with(Trait.NEEDS_LIVE_COPY);
+            case SLOW_TARGET_LINK -> slowLinks(CopyFaultInjector::target);
+            case STOP_COPIER ->
+                row(LONGER_THAN_TTL, CopyFaultInjector::stopCopier).with(Trait.NEEDS_LIVE_COPY);
             // The next three faults are for a source that refuses PSYNC: they kill the copier's change notification
             // connections (its feeds), run FLUSHDB, or run SWAPDB.
             case BREAK_FEED ->
@@ -135,6 +149,13 @@ final class CopyFaultTable {
                         millis(200, 3_000),
                         (injector, planned) -> CopyFaultInjector.migrateSlots(side.apply(injector), planned, end))
                 .with(Trait.NEEDS_LIVE_COPY, Trait.ATOMIC_MIGRATION);
+    }
+
+    private static Row slowLinks(Function<CopyFaultInjector, CopySide> side) {
+        return row(
+                        LONGER_THAN_TTL,
+                        (injector, planned) -> injector.lagFaults().slowLinks(side.apply(injector), planned))
+                .with(Trait.NEEDS_LIVE_COPY, Trait.SLOWS_LINKS);
     }
 
     private static Row row(DurationRange durationRange, Action action) {

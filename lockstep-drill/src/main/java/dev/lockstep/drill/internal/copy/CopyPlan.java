@@ -278,7 +278,10 @@ record CopyPlan(
                 Duration.ofMillis(200L + random.nextInt(2_000)),
                 duration,
                 random.nextInt(1_000),
-                fault != CopyFault.KILL_COPIER && mayKillCopier && random.nextInt(3) == 0);
+                fault != CopyFault.KILL_COPIER
+                        && fault != CopyFault.STOP_COPIER
+                        && mayKillCopier
+                        && random.nextInt(3) == 0);
     }
 
     /**

@@ -85,6 +85,11 @@ final class CopySide implements AutoCloseable {
         return new CopySide(name, kind, shards, deployment, roundTrip, restrictions);
     }
 
+    /** Adds this delay to each direction of the simulated latency. */
+    void setExtraDelay(Duration delay) {
+        deployment.distance(roundTrip.plus(delay.multipliedBy(2)));
+    }
+
     /** Removes the simulated latency, which would only slow down the final checks. */
     void removeLatency() {
         if (!roundTrip.isZero()) {

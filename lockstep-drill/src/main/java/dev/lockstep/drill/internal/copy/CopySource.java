@@ -52,7 +52,7 @@ final class CopySource implements AutoCloseable {
                 kind,
                 // If several copier processes (members) share the copy, a cluster has two shards for each.
                 settings.members() > 1 ? 2 * settings.members() : CopySide.DEFAULT_SHARDS,
-                plan.has(Trait.CUTS_LINKS),
+                plan.has(Trait.CUTS_LINKS) || plan.has(Trait.SLOWS_LINKS),
                 plan.distances().source(),
                 settings.serverBin(),
                 plan.has(Trait.ATOMIC_MIGRATION),

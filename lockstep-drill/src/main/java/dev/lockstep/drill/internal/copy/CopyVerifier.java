@@ -49,6 +49,10 @@ final class CopyVerifier {
         this.waiter = waiter;
     }
 
+    static long expiryToleranceMillis(CopySide side) {
+        return side.supportsExpireTime() ? 0 : EXPIRY_TOLERANCE_MILLIS;
+    }
+
     void add(Judged finding) {
         findings.add(finding);
     }
@@ -70,7 +74,7 @@ final class CopyVerifier {
         Map<String, KeyContent> inSource = new TreeMap<>(KeyspaceReader.readAll(source.side()));
         Map<String, KeyContent> inTarget = new TreeMap<>(KeyspaceReader.readAll(target));
         long checkedCount = inSource.size();
-        long toleranceMillis = source.side().supportsExpireTime() ? 0 : EXPIRY_TOLERANCE_MILLIS;
+        long toleranceMillis = expiryToleranceMillis(source.side());
         Map<String, String> differences = new TreeMap<>(CopyChecks.differences(inSource, inTarget, toleranceMillis));
         waiter.tryAwait(
                 () -> {
