@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.awaitility.Awaitility;
+import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -122,6 +123,42 @@ class SmallHeapIT {
                 });
             }
             assertThat(sync.err()).doesNotContain("OutOfMemoryError");
+        }
+    }
+
+    @Tag("full")
+    @Test
+    void lateWritesAreRepairedAmongMoreExpiryTimesThanTheHeapTracks() throws Exception {
+        String visit =
+                "for i = ARGV[1], ARGV[2], ARGV[3] do redis.call('INCR', 'k:' .. i) redis.call('PEXPIRE', 'k:' .. i, ARGV[4]) end";
+        ConditionFactory soon = Awaitility.await().atMost(Duration.ofSeconds(90));
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            LocalServer primary = source.primary();
+            LocalServer replica = source.addReplica();
+            for (int first = 0; first < 400_000; first += 10_000) {
+                primary.command("EVAL", visit, "0", "" + first, "" + (first + 9_999), "1", "40000");
+            }
+            try (Child sync = start(
+                    "sync",
+                    "--from=" + source.uri(),
+                    "--to=" + target.uri(),
+                    "--spool=" + temp.resolve("spool"),
+                    "--log")) {
+                soon.until(() -> sync.err().contains(": live"));
+                replica.command("CLIENT", "PAUSE", "600000", "WRITE");
+                primary.command("EVAL", visit, "0", "0", "399999", "100", "3600000");
+                soon.until(() -> target.primary().command("GET", "k:399999") == null);
+                replica.command("CLIENT", "UNPAUSE");
+
+                String sum =
+                        "local sum = 0 for i = 0, 399999, 100 do sum = sum + (redis.call('GET', 'k:' .. i) or 0) end return sum";
+                soon.untilAsserted(() -> assertThat(target.primary().command("EVAL", sum, "0"))
+                        .as(sync.err())
+                        .isEqualTo(8_000L));
+                assertThat(sync.err()).contains("than the heap can track");
+                assertThat(primary.calls("dump")).isGreaterThanOrEqualTo(4_000);
+            }
         }
     }
 

@@ -59,9 +59,6 @@ public final class ShardProgress {
      */
     private @Nullable Long behindSinceNanos;
 
-    /** The offset up to which the stream is applied, except for keys that await repair. */
-    private long processedOffset;
-
     /** Up to when the target had all writes before this session; null if that is unknown. It dates the writes before the first poll. */
     private @Nullable Long syncedAtNanos;
 
@@ -112,7 +109,7 @@ public final class ShardProgress {
     }
 
     private SyncProgress.Phase withLag(SyncProgress.Phase recorded) {
-        return recorded == SyncProgress.Phase.LIVE && primaryLagMillis(processedOffset) > maxLiveLagMillis
+        return recorded == SyncProgress.Phase.LIVE && primaryLagMillis(appliedOffset) > maxLiveLagMillis
                 ? SyncProgress.Phase.CATCH_UP
                 : recorded;
     }
@@ -136,7 +133,7 @@ public final class ShardProgress {
      */
     public synchronized void onStreamStart(long offset, @Nullable Duration syncedAgo) {
         appliedOffset = offset;
-        processedOffset = offset;
+
         syncedAtNanos = syncedAgo == null ? null : (Long) (nanoClock.getAsLong() - syncedAgo.toNanos());
     }
 
@@ -174,7 +171,7 @@ public final class ShardProgress {
                 ? sessionUnits
                 : sessionUnits - lastSessionUnits; // a new session counts from 0
         lastSessionUnits = sessionUnits;
-        this.processedOffset = processedOffset;
+
         advance(consistentOffset, endOffset, lagNanos, nowNanos);
         return Math.max(lagMillis, primaryLagMillis(processedOffset));
     }

@@ -4,7 +4,7 @@ import java.util.Arrays;
 import java.util.function.LongSupplier;
 
 /**
- * Maps 64-bit hashes of keys to times, in bounded memory. When it is full it evicts the earliest times, and is {@link #isComplete
+ * Maps 64-bit hashes of keys to times, in bounded memory. When it is full it evicts the latest times, and is {@link #isComplete
  * incomplete} until the horizon has passed them. Confined to one thread.
  */
 final class ExpiryTable {
@@ -30,6 +30,7 @@ final class ExpiryTable {
     private final int[] sizes = new int[SEGMENTS];
     private long horizonMillis = NONE + 1;
     private long maxMillis = NONE;
+    private long minEvictedMillis;
     private long maxEvictedMillis = NONE;
 
     ExpiryTable(LongSupplier maxBytes) {
@@ -44,6 +45,11 @@ final class ExpiryTable {
     /** Whether it has every entry that matters. */
     boolean isComplete() {
         return maxEvictedMillis < horizonMillis;
+    }
+
+    /** While it is incomplete, no evicted time that matters is earlier than this. */
+    long minEvictedMillis() {
+        return minEvictedMillis;
     }
 
     /** Whether no entry that it was ever given matters. */
@@ -105,17 +111,17 @@ final class ExpiryTable {
         }
         int maxCapacity =
                 (int) Math.max(MIN_CAPACITY, Math.min(MAX_CAPACITY, maxBytes.getAsLong() / SEGMENTS / ENTRY_BYTES));
-        long minKeptMillis = horizonMillis;
+        long evictFromMillis = Long.MAX_VALUE;
         if (count > maxCapacity * 5 / 8) {
             Arrays.sort(times, 0, count);
-            long evictedMillis = times[count - maxCapacity / 2 - 1];
-            maxEvictedMillis = Math.max(maxEvictedMillis, evictedMillis);
-            minKeptMillis = evictedMillis + 1;
+            evictFromMillis = times[maxCapacity / 2];
+            minEvictedMillis = isComplete() ? evictFromMillis : Math.min(minEvictedMillis, evictFromMillis);
+            maxEvictedMillis = Math.max(maxEvictedMillis, times[count - 1]);
         }
         segments[segment] = new long[2 * Math.min(maxCapacity, MIN_CAPACITY + 3 * count)];
         sizes[segment] = 0;
         for (int i = 0; i < old.length; i += 2) {
-            if (old[i + 1] >= minKeptMillis) {
+            if (old[i + 1] >= horizonMillis && old[i + 1] < evictFromMillis) {
                 insert(segment, old[i], old[i + 1]);
             }
         }

@@ -146,7 +146,7 @@ final class LateWriteDetector {
             return null;
         }
         long keyHash = expiries.hash(command.database(), command.args().view(keyIndex));
-        long millis = expiries.get(keyHash);
+        long millis = expiries.earliestExpiry(keyHash);
         return millis == NONE ? null : new Check(command, keyIndex, keyHash, use, millis, probeIndex);
     }
 

@@ -145,6 +145,8 @@ final class StreamFollower {
         try (reservation) {
             follow(applier, catchUp, suspectKeys, lateWrites);
         }
+        // A cut-over checks the phase after the stop, when a ping that is left unapplied must not count as lag.
+        session.progress().setMaxLiveLag(Long.MAX_VALUE);
         applier.drain();
         applier.awaitSuspectKeysStored();
     }

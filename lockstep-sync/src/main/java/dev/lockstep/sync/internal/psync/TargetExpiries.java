@@ -36,6 +36,9 @@ final class TargetExpiries {
     /** After each page the scan pauses for this many times the page's duration. */
     private static final int SCAN_PAUSE_FACTOR = 4;
 
+    /** An evicted time that is closer than this may pass while a command is in flight, so a probe is the better check. */
+    private static final long MIN_BOUND_LEAD_MILLIS = 60_000;
+
     private static final long SCAN_RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final CopySession session;
@@ -77,7 +80,7 @@ final class TargetExpiries {
     void setHorizon(long millis) {
         horizonMillis = millis;
         table.setHorizon(millis);
-        if (!table.isComplete() && !hasLoggedOverflow) {
+        if (!hasLoggedOverflow && areEvictedKeysDue()) {
             hasLoggedOverflow = true;
             LOG.warn(
                     "Source shard {} has more keys with a TTL than the heap can track. The copy stays exact, but sends more commands"
@@ -103,8 +106,19 @@ final class TargetExpiries {
         return hash.low();
     }
 
-    /** Returns the key's expiry time, {@link ExpiryTable#NONE} or {@link ExpiryTable#UNKNOWN}. */
-    long get(long keyHash) {
+    /** Returns a time before which the key does not expire, {@link ExpiryTable#NONE} or {@link ExpiryTable#UNKNOWN}. */
+    long earliestExpiry(long keyHash) {
+        long millis = get(keyHash);
+        return millis == UNKNOWN && scanEndMillis < horizonMillis && !areEvictedKeysDue()
+                ? table.minEvictedMillis()
+                : millis;
+    }
+
+    private boolean areEvictedKeysDue() {
+        return !table.isComplete() && table.minEvictedMillis() < clock.nowMillis() + MIN_BOUND_LEAD_MILLIS;
+    }
+
+    private long get(long keyHash) {
         long millis = table.get(keyHash);
         needsScan |= millis == UNKNOWN && scanEndMillis == UNSCANNED;
         return millis == UNKNOWN && isComplete() ? NONE : millis;

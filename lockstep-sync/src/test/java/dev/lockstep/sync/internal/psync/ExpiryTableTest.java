@@ -49,14 +49,13 @@ class ExpiryTableTest {
         assertThat(table.isComplete()).isFalse();
         times.forEach((hash, time) -> assertThat(table.get(hash)).isIn(time, ExpiryTable.UNKNOWN));
 
-        long horizon = 1;
-        while (!table.isComplete()) {
-            table.setHorizon(++horizon);
-        }
-        long completeFrom = horizon;
-        times.values().removeIf(time -> time < completeFrom);
+        times.values().removeIf(time -> time >= table.minEvictedMillis());
         assertThat(times)
                 .isNotEmpty()
                 .allSatisfy((hash, time) -> assertThat(table.get(hash)).isEqualTo(time));
+        table.setHorizon(10_000);
+        assertThat(table.isComplete()).isFalse();
+        table.setHorizon(10_001);
+        assertThat(table.isComplete()).isTrue();
     }
 }
