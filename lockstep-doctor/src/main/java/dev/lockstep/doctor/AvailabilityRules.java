@@ -6,6 +6,7 @@ import static dev.lockstep.doctor.Query.SETTINGS;
 
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.doctor.internal.NoPrimary;
+import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.Keyspace;
@@ -32,6 +33,7 @@ final class AvailabilityRules {
             Rule.ofState("no-primary", Set.of(), AvailabilityRules::noPrimary),
             Rule.ofState("writes-refused", Set.of(INFO), AvailabilityRules::writesRefused),
             Rule.ofState("two-primaries", Set.of(), AvailabilityRules::twoPrimaries),
+            Rule.ofState("two-deployments", Set.of(), AvailabilityRules::twoDeployments),
             Rule.ofState("replica-down", Set.of(), AvailabilityRules::replicaDown),
             Rule.ofState("save-failed", Set.of(INFO), AvailabilityRules::saveFailed),
             Rule.ofConfig("memory-full", Set.of(INFO), AvailabilityRules::memoryFull),
@@ -244,6 +246,18 @@ final class AvailabilityRules {
                         "new connections to " + server.address() + " reach two primaries with different data",
                         "Applications read and write on either one. The one that is made a replica loses all that only it has",
                         "See which of them has the data, and take the other one out of the load balancer"));
+    }
+
+    private static void twoDeployments(ObservedFacts facts, Reporter reporter) {
+        for (NodeAddress stray : facts.strayAddresses()) {
+            reporter.error(
+                    new Location(null, stray.toString(), stray.toString()),
+                    "the addresses lead to two deployments: " + stray
+                            + " belongs to another one, which is not examined",
+                    "A client that asks this address may read and write the data of the other deployment",
+                    "Remove the address from all URIs, or correct its DNS record."
+                            + " Do not join the two deployments: one would lose its data");
+        }
     }
 
     private static void loadBalancedAddress(ObservedFacts facts, Reporter reporter) {

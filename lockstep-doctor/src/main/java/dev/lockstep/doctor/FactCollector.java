@@ -93,6 +93,7 @@ final class FactCollector {
                 shardResults,
                 sentinelResults,
                 Electorate.of(views),
+                watcher.strayAddresses(),
                 slotAnomalies(shardResults),
                 (thorough && queries.contains(Query.SETTINGS)
                                 ? runTrials(shardResults, sentinelResults)

@@ -38,16 +38,17 @@ final class ManagedService {
     static List<Finding> adaptFindings(List<Finding> findings) {
         return findings.stream()
                 .filter(finding -> !PROVIDER_RULES.contains(finding.code()))
-                .map(finding -> finding.withCure(fixFor(finding.code())))
+                .map(finding -> finding.withCure(fixFor(finding)))
                 .toList();
     }
 
-    private static String fixFor(String code) {
-        return switch (code) {
+    private static String fixFor(Finding finding) {
+        return switch (finding.code()) {
             case "no-primary", "wrong-role" ->
                 "Check that the URI names the endpoint for writes. Then see whether a failover is under way, "
                         + CONSOLE;
             case "two-primaries" -> "See which of them has the data, and take the other one out, " + CONSOLE;
+            case "two-deployments" -> finding.cure();
             case "address-spreads" -> "Give other clients an address that leads only to the primary";
             case "loss-now" -> "For writes that must not be lost, use Durability.replicas(1)";
             case "no-replica" -> "See whether a replica has failed, or add one, " + CONSOLE;

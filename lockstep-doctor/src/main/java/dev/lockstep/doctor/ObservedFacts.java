@@ -20,6 +20,7 @@ import java.util.stream.Stream;
  * @param discoveryError why no primary was ever found; empty if one was
  * @param shards all known data nodes, reachable or not
  * @param electorate how many sentinels are reachable, unreachable and known; unaffected by filtering {@code sentinels}
+ * @param strayAddresses where servers of another deployment answer
  * @param slotAnomalies the cluster slots that are migrating, or on whose owner the nodes disagree
  * @param trials the results of live tests, such as logins
  * @param certificates the validity of each TLS server's certificate
@@ -34,6 +35,7 @@ record ObservedFacts(
         List<ShardServers> shards,
         List<Sentinel> sentinels,
         Electorate electorate,
+        List<NodeAddress> strayAddresses,
         SlotAnomalies slotAnomalies,
         TrialResults trials,
         Map<NodeAddress, CertificateValidity> certificates,
@@ -145,6 +147,7 @@ record ObservedFacts(
                 shards.stream().map(shard -> shard.with(change)).toList(),
                 newSentinels,
                 electorate,
+                strayAddresses,
                 anomalies,
                 trials,
                 certificates,

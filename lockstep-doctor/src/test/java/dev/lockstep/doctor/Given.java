@@ -234,6 +234,7 @@ final class Given {
                 List.of(new ShardServers(shard, primary, replicas)),
                 sentinels,
                 Electorate.of(sentinels.stream().map(Sentinel::view).toList()),
+                List.of(),
                 SlotAnomalies.of(maps),
                 new TrialResults(Map.of(), open, Map.of(), List.of(), Set.of(), Set.of(), null),
                 Map.of(),

@@ -38,11 +38,17 @@ class SentinelsIT {
             sentinel.command("SENTINEL", "SET", "mymaster", "quorum", "1");
             assertThat(codes(group)).contains("few-sentinels", "sentinel-settings-differ");
 
-            sentinel.command("SENTINEL", "REMOVE", "mymaster");
-            String port = Integer.toString(other.primary().port());
-            sentinel.command("SENTINEL", "MONITOR", "mymaster", "127.0.0.1", port, "2");
+            monitor(sentinel, group.replicas().get(0));
             await().atMost(BOUND).until(() -> codes(group).contains("sentinel-differs"));
+
+            monitor(sentinel, other.primary());
+            await().atMost(BOUND).until(() -> codes(group).contains("two-deployments"));
         }
+    }
+
+    private static void monitor(LocalServer sentinel, LocalServer server) {
+        sentinel.command("SENTINEL", "REMOVE", "mymaster");
+        sentinel.command("SENTINEL", "MONITOR", "mymaster", "127.0.0.1", Integer.toString(server.port()), "2");
     }
 
     @Test

@@ -101,6 +101,15 @@ public final class SyncSettings {
     }
 
     /**
+     * Remembers the target in a file in the spool folder. A later start with this setting then fails with a {@link SyncException} if the
+     * target's address leads to another deployment that holds keys. The pin follows the target's restarts and failovers. If not set, such a
+     * start is a new copy, to which {@link #existing} applies.
+     */
+    public SyncSettings pinTarget(boolean pin) {
+        return with(next -> next.pinsTarget = pin);
+    }
+
+    /**
      * Lets the copy overwrite a target that was cut over (handed to the application by a {@link CutOverOrder}) at or before {@code time}.
      * If not set, a copy to such a target refuses to start, and its message gives the time of the cut-over. A later cut-over is protected
      * again.

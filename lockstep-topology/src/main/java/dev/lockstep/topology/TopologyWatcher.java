@@ -298,6 +298,14 @@ public final class TopologyWatcher implements AutoCloseable {
     }
 
     /**
+     * The addresses at which a sentinel or a cluster node of another deployment answers, in order; usually none. They are part of neither
+     * the topology nor {@link #sentinels()}.
+     */
+    public List<NodeAddress> strayAddresses() {
+        return tracker.strayAddresses();
+    }
+
+    /**
      * How long a failover is expected to take; null if unknown, as always in standalone mode. In a Redis Cluster only a
      * {@linkplain #openForClient client's watcher} reads it, with {@code CONFIG GET} once per connection.
      */

@@ -80,6 +80,7 @@ public final class SyncCommand implements Callable<Integer> {
             "--spool-size",
             "--ignore-source-memory",
             "--accept-loss",
+            "--pin-target",
             "--way",
             "--psync-command",
             "--psync-command-at",
@@ -162,6 +163,14 @@ public final class SyncCommand implements Callable<Integer> {
                             + " Holds until the copy is live again.",
             order = 15)
     private boolean acceptLoss;
+
+    @Option(
+            names = "--pin-target",
+            description =
+                    "Remember the target in the spool folder, and refuse to start if its address leads to another deployment"
+                            + " that holds keys. Use it wherever sync is restarted automatically.",
+            order = 15)
+    private boolean pinTarget;
 
     @Option(
             names = "--lose",
@@ -336,6 +345,7 @@ public final class SyncCommand implements Callable<Integer> {
                 .bytesPerSecond(rate.bytes())
                 .ignoreSourceMemory(ignoreSourceMemory)
                 .acceptLoss(acceptLoss)
+                .pinTarget(pinTarget)
                 .endsByCutOver(cutOver)
                 .writesStopped(writesStopped)
                 .lose(droppedFeatures)

@@ -373,6 +373,14 @@ Soon it takes no more: neither applications, nor replicas, nor sentinels
     应用、副本和哨兵很快都将无法建立新连接
 Neither applications, nor replicas, nor sentinels can open a new connection
     应用、副本和哨兵都无法建立新连接
+the addresses lead to two deployments: {} belongs to another one, which is not examined
+    这些地址通向两个部署：{1} 属于另一个部署，未对其进行检查
+A client that asks this address may read and write the data of the other deployment
+    访问该地址的客户端可能读写另一个部署的数据
+Remove the address from all URIs, or correct its DNS record
+    请从所有 URI 中删除该地址，或更正其 DNS 记录
+Do not join the two deployments: one would lose its data
+    不要合并这两个部署：其中一个会丢失数据
 new connections to {} reach two primaries with different data
     到 {1} 的新连接通向两个数据不同的主节点
 Applications read and write on either one

@@ -483,6 +483,8 @@ shard {} of the target has no primary that answers: {}
     目标端的分片 {1} 没有能响应的主节点：{2}
 no shard of the source has the slots {}
     源端的槽位 {1} 不属于任何分片
+a new connection to {} has reached a server that does not know of this copy
+    到 {1} 的新连接通向了一台没有此同步任务记录的服务器
 no shard owns slot {} of the target
     目标端的槽位 {1} 不属于任何分片
 {} closed the connection on which it was to tell of changes

@@ -75,6 +75,7 @@ final class CopyStartup {
                 CopyRecord storedRecord = options.member.isOnly()
                         ? startAlone(context, leaseKeeper)
                         : startAsMember(context, leaseKeeper);
+                context.lease().pin().activate();
                 succeeded = true;
                 return new Result(
                         context, leaseKeeper, storedRecord, preflight.chooseMethod(psyncSupport, storedRecord));

@@ -84,6 +84,10 @@ public final class DryRun {
         if (!unserved.isEmpty()) {
             return unserved; // such a cluster rejects all commands on keys
         }
+        List<Finding> otherTarget = startChecks.checkPin();
+        if (!otherTarget.isEmpty()) {
+            return otherTarget;
+        }
         List<NodeAddress> primaries = source.primaries();
         // Read each side's identity, and the records of copies into it. The target's record counts only if it is from
         // this source.

@@ -16,6 +16,7 @@ import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.sink.CopyRecord;
 import dev.lockstep.sync.internal.sink.CutOverMark;
+import dev.lockstep.sync.internal.sink.TargetPin;
 import dev.lockstep.sync.internal.source.KeyConflicts;
 import dev.lockstep.sync.internal.source.PsyncSupport;
 import dev.lockstep.sync.internal.source.SourceChecks;
@@ -104,6 +105,7 @@ public final class PreflightRun {
         targets = retryAtTarget(() -> target.queryEach(
                 target.primaries(), server -> Readiness.readFacts(server, "databases", "cluster-databases")));
         requireDistinctDeployments();
+        throwOrWarn(retryAtTarget(this::checkPin));
         CopyMethod method = chooseMethod(psyncSupport, CopyRecord.EMPTY);
         Finding blocker = method.blockingFinding(metadataKeys());
         throwOrWarn(blocker == null ? List.of() : List.of(blocker));
@@ -206,6 +208,17 @@ public final class PreflightRun {
             }
         }
         return List.of(new Finding(Weight.OK, "No two keys of the source become one", ""));
+    }
+
+    /** Reports a failure if the target is not the pinned one. Must precede the checks that write a scratch key. */
+    List<Finding> checkPin() throws RetryLaterException, InterruptedException {
+        if (!options.pinsTarget) {
+            return List.of();
+        }
+        try (ServerConnection probe = target.probe(target.primaries().get(0))) {
+            String rejection = new TargetPin(target, options).rejectionReason(probe);
+            return rejection == null ? List.of() : List.of(new Finding(Weight.FAILS, rejection, ""));
+        }
     }
 
     /** Reports a failure if the target has a marker showing that a cut-over has already handed it to the application. */

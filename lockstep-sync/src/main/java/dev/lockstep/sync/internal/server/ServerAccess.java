@@ -139,6 +139,11 @@ public final class ServerAccess implements AutoCloseable {
         return primaries;
     }
 
+    /** Whether a server of another deployment answers at this address. */
+    public boolean isStray(NodeAddress address) {
+        return watcher.strayAddresses().contains(address);
+    }
+
     /** Makes the topology check a node again. */
     public void suspect(NodeAddress node, String reason) {
         watcher.suspect(node, reason);

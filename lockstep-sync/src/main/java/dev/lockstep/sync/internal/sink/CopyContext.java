@@ -72,7 +72,7 @@ public final class CopyContext {
             LongSupplier wallClockMillis) {
         this.target = target;
         this.timeout = target.deployment().timeout();
-        this.lease = new TargetLease(new CopyRegistry(options.selection, source), options);
+        this.lease = new TargetLease(target, new CopyRegistry(options.selection, source), options);
         this.fence = new Fence(lease, warnings);
         this.options = options;
         this.throttle = options.newThrottle(nanoClock);

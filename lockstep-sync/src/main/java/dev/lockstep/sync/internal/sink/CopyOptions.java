@@ -13,6 +13,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -31,6 +32,9 @@ public final class CopyOptions implements Cloneable {
     public long maxSpoolBytes = 8L << 30;
     /** What a new copy does with the keys that the target already has. */
     public Existing existing = Existing.REPLACE;
+
+    /** Whether a restart refuses another deployment at the target's address. */
+    public boolean pinsTarget;
 
     /** Whether an empty source may empty the target. */
     public boolean allowsEmptySource;
@@ -100,14 +104,27 @@ public final class CopyOptions implements Cloneable {
 
     /** This copy's subfolder of the spool folder, so that several copies can share that. */
     public Path spoolFolder(Deployment source, Deployment target) {
+        return spoolRoot.resolve(fileName(
+                DeploymentIdentity.configuredAddress(source) + " " + DeploymentIdentity.configuredAddress(target)));
+    }
+
+    /** The file of {@link TargetPin}. It is outside {@link #spoolFolder}, so that it outlasts a change of the source's URI. */
+    Path pinFile(Deployment target) {
+        return spoolRoot.resolve(fileName(DeploymentIdentity.configuredAddress(target)) + ".pin");
+    }
+
+    private String fileName(String addresses) {
         CRC32C checksum = new CRC32C();
         String copySuffix = selection.metadataKeys().isNamed()
                 ? " " + selection.metadataKeys().name()
                 : "";
-        copySuffix += member.isOnly() ? "" : " " + member;
-        checksum.update((DeploymentIdentity.configuredAddress(source) + " "
-                        + DeploymentIdentity.configuredAddress(target) + copySuffix)
-                .getBytes(StandardCharsets.UTF_8));
-        return spoolRoot.resolve(Long.toHexString(checksum.getValue()));
+        copySuffix += eventualMember().isOnly() ? "" : " " + eventualMember();
+        checksum.update((addresses + copySuffix).getBytes(StandardCharsets.UTF_8));
+        return Long.toHexString(checksum.getValue());
+    }
+
+    /** The member that this process runs as, even while it holds the whole copy's lease to assign the slots. */
+    Member eventualMember() {
+        return Objects.requireNonNullElse(assigningMember, member);
     }
 }

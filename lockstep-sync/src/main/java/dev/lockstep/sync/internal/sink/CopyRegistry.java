@@ -37,7 +37,7 @@ public final class CopyRegistry {
 
     private final String entry;
     private volatile boolean registered;
-    private volatile Set<String> otherCopyNames = Set.of();
+    private volatile Map<String, String> otherEntries = Map.of();
 
     /** @param source describes the source in messages; must not contain secrets */
     public CopyRegistry(KeySelection selection, String source) {
@@ -154,7 +154,9 @@ public final class CopyRegistry {
                     RespCommand.of("HSET", KEY, FIELD_PREFIX + metadataKeys().name(), entry));
             listing = read(node);
         }
-        otherCopyNames = Set.copyOf(listing.otherNames(metadataKeys()));
+        Map<String, String> others = new TreeMap<>(listing.entries());
+        others.remove(metadataKeys().name());
+        otherEntries = others;
         registered = true;
     }
 
@@ -195,10 +197,11 @@ public final class CopyRegistry {
 
     /**
      * Whether the server lists another copy that was also listed at the last registration. That shows that the server is still the same
-     * target.
+     * target. The name alone would not, so the selection and the source must match too.
      */
     boolean listsKnownCopy(ServerConnection node) throws RetryLaterException, InterruptedException {
-        return !Collections.disjoint(otherCopyNames, read(node).entries().keySet());
+        return !Collections.disjoint(
+                otherEntries.entrySet(), read(node).entries().entrySet());
     }
 
     public void unregister(ServerConnection node) throws RetryLaterException, InterruptedException {

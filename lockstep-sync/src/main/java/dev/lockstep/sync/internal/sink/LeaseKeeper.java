@@ -3,11 +3,6 @@ package dev.lockstep.sync.internal.sink;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.topology.Node;
-import dev.lockstep.topology.Shard;
-import java.util.Objects;
-import java.util.Set;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -64,8 +59,8 @@ public final class LeaseKeeper implements AutoCloseable {
     private void acquire() throws RetryLaterException, InterruptedException {
         ServerConnection node = connection();
         context.lease().acquire(node);
-        // The run IDs let a later renewal recognise the target's servers, even if the lease key is lost.
-        context.lease().renewAndTrackServers(node, runIds());
+        // The servers' IDs let a later renewal recognise the target, even if the lease key is lost.
+        context.lease().renewAndTrackServers(node);
         // Dumps a key that acquiring the lease has just written, as a sample of the target's DUMP format.
         byte[] samplePayload = node.call("DUMP", context.metadataKeys().leaseEpochKey(context.options().member))
                 .bytes();
@@ -112,14 +107,6 @@ public final class LeaseKeeper implements AutoCloseable {
         return current.connection();
     }
 
-    private Set<String> runIds() {
-        return context.target().shards().stream()
-                .flatMap(Shard::nodes)
-                .map(Node::runId)
-                .filter(Objects::nonNull)
-                .collect(Collectors.toSet());
-    }
-
     private void disconnect() {
         if (primary != null) {
             primary.close();
@@ -136,7 +123,7 @@ public final class LeaseKeeper implements AutoCloseable {
         while (!Thread.currentThread().isInterrupted()) {
             try {
                 Thread.sleep(RENEW_INTERVAL_MILLIS);
-                context.lease().renewAndTrackServers(connection(), runIds());
+                context.lease().renewAndTrackServers(connection());
             } catch (RetryLaterException e) {
                 LOG.info("The lease of the target could not be prolonged: {}", e.getMessage());
                 disconnect();

@@ -209,8 +209,7 @@ public final class Membership {
     }
 
     private static String conflictMessage(SlotAssignment assignment, String holder, CopyOptions options) {
-        String difference = assignment.describeMismatch(
-                options.assigningMember == null ? options.member : options.assigningMember, options);
+        String difference = assignment.describeMismatch(options.eventualMember(), options);
         return "The " + holder + " copies to this target " + (difference == null ? "from another source" : difference)
                 + ". Give all members the same options. To change them, or to write there in another way, stop all"
                 + " members first";

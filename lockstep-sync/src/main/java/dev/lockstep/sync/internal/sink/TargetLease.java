@@ -6,21 +6,20 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.topology.internal.InfoText;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.security.SecureRandom;
 import java.util.List;
-import java.util.Objects;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * A lease, stored as an expiring key in the target, that lets only one process at a time run a copy (a sync job). After a crash, the
- * successor takes over when the lease expires. A second key, the epoch, counts the acquisitions. Thread-safe.
+ * successor takes over when the lease expires. A second key, the epoch, counts the acquisitions, and has an ID of the data
+ * ({@link TargetIdentity}). Thread-safe.
  *
  * <p>Copies with {@code --copy-name} may share a target, and each has its own lease. A copy may also be divided by slots among several
  * processes, its members. Each member then has a lease, in addition to the lease of the whole copy.
@@ -33,7 +32,7 @@ public final class TargetLease {
      * 2. It names another process, or is missing and the epoch has changed: stop.
      * 3. It is missing and the epoch is unchanged: acquire it again.
      * 4. Both keys are missing: the target was emptied, or its address leads to an unrelated server, whose data must not be removed.
-     * Acquire the lease again only if the server is empty or is recognised as the target. */
+     * Acquire the lease again only if the deployment is empty or is recognised as the target. */
 
     private static final Logger LOG = LoggerFactory.getLogger(TargetLease.class);
     private static final String CLIENT_NAME_PREFIX = "lockstep-sync-";
@@ -42,6 +41,8 @@ public final class TargetLease {
 
     private final String owner;
     private final String instanceId;
+    private final ServerAccess target;
+    private final TargetPin pin;
     private final CopyOptions options;
     private final MetadataKeys metadataKeys;
     /** Maintains this copy's entry in the target's list of named copies. */
@@ -52,14 +53,16 @@ public final class TargetLease {
     private final String leaseKey;
     private final String epochKey;
     private volatile long epoch;
-    /** The run ids of the servers that the target had when the lease was last seen. */
-    private volatile Set<String> knownRunIds = Set.of();
+    /** The target's servers when the lease was last seen. */
+    private volatile TargetIdentity knownServers = TargetIdentity.UNKNOWN;
 
     /** Why this process lost the target; null if it has not. */
     private volatile @Nullable String lostReason;
 
     /** Each instance gets a random ID, which distinguishes several runs within one process. */
-    TargetLease(CopyRegistry registry, CopyOptions options) {
+    TargetLease(ServerAccess target, CopyRegistry registry, CopyOptions options) {
+        this.target = target;
+        this.pin = new TargetPin(target, options);
         this.options = options;
         this.registry = registry;
         this.metadataKeys = registry.metadataKeys();
@@ -67,8 +70,7 @@ public final class TargetLease {
         this.membership = new Membership(options);
         this.leaseKey = metadataKeys.leaseOwnerKey(options.member);
         this.epochKey = metadataKeys.leaseEpochKey(options.member);
-        // assigningMember is set while a member holds the whole copy's lease in order to assign the slots.
-        Member member = Objects.requireNonNullElse(options.assigningMember, options.member);
+        Member member = options.eventualMember();
         this.owner = "process " + ProcessHandle.current().pid() + " on " + host()
                 + (member.isOnly() ? " (run " : MEMBER_LABEL + member + ", run ") + instanceId + ")";
     }
@@ -94,6 +96,10 @@ public final class TargetLease {
         return membership;
     }
 
+    public TargetPin pin() {
+        return pin;
+    }
+
     Member member() {
         return options.member;
     }
@@ -116,12 +122,29 @@ public final class TargetLease {
      * @throws OperatorNeededException if another live process is the owner; the message names it
      */
     void acquire(ServerConnection node) throws RetryLaterException, InterruptedException {
+        stopIfRejected(pin.rejectionReason(node));
         LeaseRenewalDetector renewalDetector = new LeaseRenewalDetector();
         while (!(node.call("SET", leaseKey, owner, "NX", "PX", LEASE_MILLIS) instanceof Reply.Status)) {
             pollOwner(node, renewalDetector);
         }
-        epoch = node.call("INCR", epochKey).number(0);
+        long acquired = node.call("INCR", epochKey).number(0);
+        if (acquired < TargetIdentity.EPOCHS_PER_DATA_ID) {
+            acquired += chooseDataId(node) * TargetIdentity.EPOCHS_PER_DATA_ID;
+            node.call("SET", epochKey, Long.toString(acquired));
+        }
+        epoch = acquired;
         stopIfRejected(membership.recheck(node));
+    }
+
+    /** Prefers the ID that the pins of the copy's other members have. */
+    private long chooseDataId(ServerConnection node) throws RetryLaterException, InterruptedException {
+        long ofWholeCopy = options.member.isOnly()
+                ? 0
+                : TargetIdentity.dataIdOf(
+                        node.call("GET", metadataKeys.leaseEpochKey()).string());
+        return ofWholeCopy != 0
+                ? ofWholeCopy
+                : pin.dataId().orElseGet(() -> new SecureRandom().nextLong(1, TargetIdentity.EPOCHS_PER_DATA_ID));
     }
 
     /** Waits until nobody holds the lease. It writes nothing, and so works on a server that is out of memory. */
@@ -160,18 +183,28 @@ public final class TargetLease {
         }
     }
 
-    /**
-     * Renews the lease. Call it every second or two.
-     *
-     * @param targetRunIds the run ids of the target's servers, to which a failover or a resharding may move the lease
-     */
-    void renewAndTrackServers(ServerConnection node, Set<String> targetRunIds)
-            throws RetryLaterException, InterruptedException {
-        String serverRunId = runId(node); // read first, so that the renewal confirms that this server is the target
+    /** Renews the lease. Call it every second or two. */
+    void renewAndTrackServers(ServerConnection node) throws RetryLaterException, InterruptedException {
+        // Read first, so that the renewal confirms that these servers are the target.
+        TargetIdentity servers = TargetIdentity.ofServers(node, target.isSharded());
         renew(node);
-        // After a DNS change, the topology may list unrelated servers while this connection still reaches the target.
-        boolean topologyShowsTarget = targetRunIds.contains(serverRunId);
-        knownRunIds = topologyShowsTarget ? targetRunIds : Set.of(serverRunId);
+        knownServers = servers;
+        pin.update(servers, node);
+    }
+
+    /** Checks that new connections have reached the deployment in which the lease was just renewed. */
+    void requireSameTarget(List<ServerConnection> nodes) throws RetryLaterException, InterruptedException {
+        List<Reply> replies = ServerConnection.callEach(
+                nodes, target.isSharded() ? TargetIdentity.CLUSTER_NODES : RespCommand.of("GET", leaseKey));
+        for (int i = 0; i < nodes.size(); i++) {
+            Reply reply = replies.get(i);
+            if (!(target.isSharded()
+                    ? knownServers.matches(TargetIdentity.ofCluster(reply))
+                    : owner.equals(reply.string()))) {
+                throw new RetryLaterException("a new connection to " + nodes.get(i)
+                        + " has reached a server that does not know of this copy");
+            }
+        }
     }
 
     void renew(ServerConnection node) throws RetryLaterException, InterruptedException {
@@ -208,33 +241,27 @@ public final class TargetLease {
      */
     private boolean verifyMayReacquire(ServerConnection node) throws RetryLaterException, InterruptedException {
         String storedEpoch = node.call("GET", epochKey).string();
-        if (storedEpoch != null) {
-            return storedEpoch.equals(Long.toString(epoch));
+        if (TargetIdentity.dataIdOf(storedEpoch) == epoch / TargetIdentity.EPOCHS_PER_DATA_ID) {
+            return Long.toString(epoch).equals(storedEpoch);
         }
         // A later process may have handed the target over to the application while this one was frozen.
         stopIfRejected(CutOverMark.rejectionReason(CutOverMark.read(node), options));
-        boolean empty = node.keyspace().isEmpty();
-        String serverRunId = runId(node);
-        if (!empty && !isRecognisedAsTarget(node, serverRunId)) {
-            lostReason = node + " does not know of this copy, and holds other data; expected the server that was copied"
-                    + " to so far. If it is to be overwritten, start again";
-            throwIfLost();
+        TargetIdentity servers = TargetIdentity.ofServers(node, target.isSharded());
+        // Recognition comes after the keys, which another thread or process of this copy may just have written.
+        if (!knownServers.matches(servers)
+                && TargetIdentity.holdsKeys(target, node)
+                && !isRecognisedAsTarget(node, servers)) {
+            stopIfRejected(
+                    node + " does not know of this copy, and holds other data; expected the server that was copied"
+                            + " to so far. " + pin.overwriteAdvice());
         }
-        knownRunIds =
-                Set.of(serverRunId); // set before writing, or another thread would take those keys for foreign data
-        return true;
+        knownServers = servers; // set before writing, or another thread would take those keys for foreign data
+        return storedEpoch == null;
     }
 
-    private boolean isRecognisedAsTarget(ServerConnection node, String serverRunId)
+    private boolean isRecognisedAsTarget(ServerConnection node, TargetIdentity servers)
             throws RetryLaterException, InterruptedException {
-        return knownRunIds.contains(serverRunId)
-                || registry.listsKnownCopy(node)
-                || membership.isAssignmentStored(node);
-    }
-
-    private static String runId(ServerConnection node) throws RetryLaterException, InterruptedException {
-        InfoText info = node.call("INFO", "server").info();
-        return Objects.requireNonNullElse(info.field("run_id"), "unknown");
+        return knownServers.matches(servers) || registry.listsKnownCopy(node) || membership.isAssignmentStored(node);
     }
 
     /** @throws OperatorNeededException if another process is the owner, or the target is another server now */
@@ -258,7 +285,7 @@ public final class TargetLease {
      */
     void release(ServerConnection node) throws RetryLaterException, InterruptedException {
         if (owner.equals(node.call("GET", leaseKey).string())) {
-            boolean unused = epoch == 1
+            boolean unused = epoch % TargetIdentity.EPOCHS_PER_DATA_ID == 1
                     && options.member.isOnly()
                     && node.call("HGET", metadataKeys.recordsKey(), CopyRecord.SELECTION_FIELD)
                                     .bytes()

@@ -111,6 +111,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
             nodes.forEach(primary -> primary.link().call(RespCommand.of("CLIENT", "IMPORT-SOURCE", "ON")));
             ServerConnection records = primaries.recordsConnection();
             context.lease().renew(records); // only the lease holder may fence others
+            context.lease().requireSameTarget(primaries.connections());
             context.fence().admit(primaries);
             context.lease().renew(records); // again, now that a successor can find and fence these connections
             primaries.isAdmitted = true;

@@ -26,6 +26,9 @@ public final class Sentinels implements AutoCloseable {
                 deployment.sentinelAsServer(deployment.seeds().get(0)));
         List<NodeAddress> known = new ArrayList<>(deployment.seeds());
         for (int i = 0; i < known.size(); i++) {
+            if (source.isStray(known.get(i))) {
+                continue;
+            }
             ServerConnection connection = null;
             try {
                 connection = access.probe(known.get(i));

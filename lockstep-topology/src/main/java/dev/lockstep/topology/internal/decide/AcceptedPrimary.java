@@ -43,6 +43,11 @@ public record AcceptedPrimary(
         return new AcceptedPrimary(primary, demoted, newHistory, epoch, nowNanos, Set.of());
     }
 
+    /** A copy for when another deployment is followed, any of whose epochs then counts as newer. */
+    public AcceptedPrimary withoutEpoch() {
+        return new AcceptedPrimary(primary, demoted, history, NONE.epoch, verifiedAtNanos, detachedHistories);
+    }
+
     AcceptedPrimary asDemoted() {
         return demoted ? this : new AcceptedPrimary(primary, true, history, epoch, verifiedAtNanos, detachedHistories);
     }

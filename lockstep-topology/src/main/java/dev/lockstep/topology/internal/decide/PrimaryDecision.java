@@ -19,7 +19,8 @@ import org.jspecify.annotations.Nullable;
  * (or "continues") A, and A is its ancestor. Histories without a common ancestor are <em>unrelated</em>: they are different data sets.
  *
  * <p>A <em>reporter</em> names the primary with a configuration epoch. Each sentinel is a reporter, and so is the merged slot map of a
- * cluster. The <em>grace period</em> is the 10 s after the accepted primary was last verified, that is, replied as the primary.
+ * cluster. All reporters belong to one deployment ({@link DeploymentSelector}).
+ * The <em>grace period</em> is the 10 s after the accepted primary was last verified, that is, replied as the primary.
  *
  * @param accepted the primary from now on
  * @param changeReason why another node was accepted, for the log; null if none was
@@ -49,11 +50,6 @@ public record PrimaryDecision(
      *
      * 3d. After the grace period, a majority names another node: an aborted failover, recreated sentinels, or cluster slots that were
      * reassigned without a new epoch (DELSLOTS, ADDSLOTS).
-     *
-     * 3e. After the grace period, sentinels never seen before name a primary with an unrelated history: the deployment was recreated, and
-     * its epochs restart. One such sentinel is enough, as at startup, since the former group will never have a majority again. A
-     * partitioned sentinel does not count: it has kept its ID and lists the others. Nor does an old primary named by a sentinel that lost
-     * its state: its history is related.
      *
      * 4. Otherwise the unreachable primary stays. If it has become a replica, there is none.
      *
@@ -114,19 +110,6 @@ public record PrimaryDecision(
                         nowNanos,
                         "the former primary stays away and a majority names this one");
             }
-        }
-        // Rule 3e.
-        NamedPrimary newest = observations.namedInHighestEpoch();
-        if (graceExpired
-                && newest != null
-                && observations.newSentinelGroup()
-                && isOfAnotherDeployment(newest, previous, observations)) {
-            return accept(
-                    newest.primary(),
-                    newest.epoch(),
-                    observations,
-                    nowNanos,
-                    "the deployment was set up again: other sentinels name another primary with other data");
         }
         // Rule 4.
         boolean demoted = stale || (current != null && current.isReachableReplica());
@@ -329,12 +312,6 @@ public record PrimaryDecision(
         return report.epoch() > previous.epoch()
                 && history != null
                 && !observations.histories().isDescendant(previous.history(), history);
-    }
-
-    private static boolean isOfAnotherDeployment(
-            NamedPrimary report, AcceptedPrimary previous, ShardObservations observations) {
-        String history = historyOfOtherPrimary(report, previous, observations);
-        return history != null && !observations.histories().areRelated(history, previous.history());
     }
 
     /** Null unless the named node differs from the present primary and answers as a primary. */

@@ -20,7 +20,6 @@ import org.jspecify.annotations.Nullable;
  * @param nodes the shard's data nodes by address
  * @param namedPrimaries the primary that each reachable reporter names
  * @param reporterCount the number of reporters, reachable or not; 1 in a cluster
- * @param newSentinelGroup whether no reachable sentinel, and none that they list, has named a verified primary before
  * @param primaryUnflagged whether there are sentinels, and no reachable one flags the primary as down or failing over
  * @param discoveryComplete whether every server worth waiting for at startup has replied or failed
  * @param histories the ancestry of the histories seen so far
@@ -32,7 +31,6 @@ public record ShardObservations(
         Map<NodeAddress, NodeState> nodes,
         List<NamedPrimary> namedPrimaries,
         int reporterCount,
-        boolean newSentinelGroup,
         boolean primaryUnflagged,
         boolean discoveryComplete,
         HistoryGraph histories,
@@ -44,20 +42,9 @@ public record ShardObservations(
             Map<NodeAddress, NodeState> nodes,
             List<NamedPrimary> namedPrimaries,
             int reporterCount,
-            boolean newSentinelGroup,
             boolean discoveryComplete,
             HistoryGraph histories) {
-        this(
-                nodes,
-                namedPrimaries,
-                reporterCount,
-                newSentinelGroup,
-                false,
-                discoveryComplete,
-                histories,
-                false,
-                false,
-                false);
+        this(nodes, namedPrimaries, reporterCount, false, discoveryComplete, histories, false, false, false);
     }
 
     @Nullable

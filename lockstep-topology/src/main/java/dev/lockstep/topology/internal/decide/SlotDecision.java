@@ -41,7 +41,7 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
      * too: it is the first to know where the slot went, though not in which epoch, while other nodes may still name a much earlier owner.
      *
      * Members: a node's own entry decides its role and its primary. A reply counts only if its sender was a member before, or is listed in
-     * a reply that counts, since an address may now belong to another cluster.
+     * a reply that counts, since a removed node keeps its old map. DeploymentSelector has left out the replies of other clusters.
      *
      * Addresses: a node's address may change, as when a container restarts, but callers know nodes by address. So a node keeps its address,
      * whatever is announced later, until that accepts no connection or another node replies there. It then gets its announced address or,
@@ -66,7 +66,7 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
         nodes = Map.copyOf(nodes);
     }
 
-    /** @param disconnected addresses to which no connection can be made now */
+    /** @param disconnected addresses at which no node of this cluster can be reached now */
     public static SlotDecision of(SlotDecision previous, List<ClusterReply> allReplies, Set<NodeAddress> disconnected) {
         List<ClusterReply> withSlots =
                 allReplies.stream().filter(SlotDecision::knowsSlots).toList();
@@ -76,7 +76,7 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
         return firstWithSlots ? merge(NONE, withSlots, disconnected) : merge(previous, allReplies, disconnected);
     }
 
-    private static boolean knowsSlots(ClusterReply reply) {
+    static boolean knowsSlots(ClusterReply reply) {
         return reply.slotMap().nodes().stream().anyMatch(node -> !node.slots().isEmpty());
     }
 

@@ -11,7 +11,9 @@ import dev.lockstep.topology.internal.KeySlot;
 import dev.lockstep.topology.internal.decide.ClusterNode;
 import dev.lockstep.topology.internal.decide.ClusterNodes;
 import dev.lockstep.topology.internal.decide.ClusterReply;
+import dev.lockstep.topology.internal.decide.DeploymentSelector;
 import dev.lockstep.topology.internal.decide.FailoverEstimates;
+import dev.lockstep.topology.internal.decide.MemberList;
 import dev.lockstep.topology.internal.decide.NamedPrimary;
 import dev.lockstep.topology.internal.decide.ShardLayout;
 import dev.lockstep.topology.internal.decide.SlotDecision;
@@ -29,6 +31,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,9 +55,16 @@ final class ClusterShards implements Shards {
 
     private final ProbeContext context;
     private final NodeProbes nodes;
+    private final DeploymentSelector selector;
     private final Map<String, ShardTracker> trackersByShard = new LinkedHashMap<>();
     /** Unknown addresses that callers have reported, for example from a redirection. */
     private final Set<NodeAddress> addressesToDiscover = new HashSet<>();
+
+    /** The addresses at which nodes of this cluster answer. */
+    private Set<NodeAddress> answering = Set.of();
+
+    /** The seeds that led to this cluster when they were last polled. The others stay polled, to notice a stray before an outage. */
+    private final Set<NodeAddress> confirmedSeeds = new HashSet<>();
 
     /** When the first map was read; meaningless before. */
     private long firstMapAtNanos;
@@ -70,6 +80,7 @@ final class ClusterShards implements Shards {
     ClusterShards(ProbeContext context) {
         this.context = context;
         this.nodes = new NodeProbes(context);
+        this.selector = Shards.newSelector(context);
     }
 
     /** Runs one cycle without blocking, and returns the time at which the next is due. */
@@ -89,10 +100,12 @@ final class ClusterShards implements Shards {
             primaryChanged |= tracker.decidePrimary(
                     namedPrimary(entry),
                     /* reporterCount= */ 1,
-                    /* newSentinelGroup= */ false,
                     /* primaryUnflagged= */ false,
-                    discoveryComplete,
+                    discoveryComplete && selector.isSettled(),
                     nowNanos);
+            if (tracker.isVerified()) {
+                selector.commit();
+            }
         }
         // While no slot has an owner, reconnect to the seeds (the addresses in the URI), which may lead to another
         // node next time.
@@ -139,23 +152,41 @@ final class ClusterShards implements Shards {
             }
         }
         DecisionInput input = new DecisionInput(maps, disconnected);
-        if (input.equals(lastInput)) {
+        boolean sameInput = input.equals(lastInput);
+        boolean switched = !(sameInput && selector.isStable()) && select(replies, nowNanos);
+        if (sameInput && !switched) {
             return false;
         }
         firstMapAtNanos = lastInput.maps().isEmpty() && layout.shards().isEmpty() ? nowNanos : firstMapAtNanos;
         lastInput = input;
+        if (switched) {
+            nodes.forget(probe -> true);
+        }
         SlotDecision before = decision;
-        decision = SlotDecision.of(before, replies, disconnected);
+        List<ClusterReply> ownReplies = selector.ownReplies(replies);
+        answering = ownReplies.stream().map(ClusterReply::polledAddress).collect(Collectors.toSet());
+        Set<NodeAddress> unusable = new HashSet<>(disconnected);
+        maps.keySet().stream().filter(address -> !answering.contains(address)).forEach(unusable::add);
+        decision = SlotDecision.of(switched ? SlotDecision.NONE : before, ownReplies, unusable);
         if (decision.equals(before)) {
             return false;
         }
-        context.aliases().replaceAll(collectAliases(replies));
+        context.aliases().replaceAll(collectAliases(ownReplies));
         applyAddressChanges(before);
         layout = ShardLayout.of(layout, decision);
         if (!decision.slots().equals(before.slots())) {
             LOG.debug("{}", layout);
         }
         return true;
+    }
+
+    /** Decides which nodes belong to this cluster. Returns whether it is another cluster than before. */
+    private boolean select(List<ClusterReply> replies, long nowNanos) {
+        boolean allAnswer = replies.size() == nodes.all().size();
+        return selector.update(
+                new DeploymentSelector.Observations(
+                        MemberList.ofCluster(replies), Set.of(), allAnswer, nodes.allAttempted()),
+                nowNanos);
     }
 
     /**
@@ -211,9 +242,16 @@ final class ClusterShards implements Shards {
                 }
             }
         }
-        boolean anyReachable = listed.stream().anyMatch(address -> isReachable(nodes.get(address)));
-        if (!anyReachable || hasNoSlotOwners()) {
-            listed.addAll(context.deployment().seeds());
+        boolean needsSeeds = listed.stream().noneMatch(answering::contains) || hasNoSlotOwners();
+        for (NodeAddress seed : context.deployment().seeds()) {
+            if (answering.contains(seed)) {
+                confirmedSeeds.add(seed);
+            } else if (nodes.get(seed) != null) {
+                confirmedSeeds.remove(seed);
+            }
+            if (needsSeeds || !confirmedSeeds.contains(seed)) {
+                listed.add(seed);
+            }
         }
         for (ShardTracker tracker : trackersByShard.values()) {
             if (tracker.acceptedAddress() != null) {
@@ -233,10 +271,6 @@ final class ClusterShards implements Shards {
         ClusterNodes map = probe == null ? null : probe.slotMap();
         return probe != null
                 && (probe.isDisconnected() || (map != null && !map.myself().id().equals(node.id())));
-    }
-
-    private static boolean isReachable(@Nullable NodeProbe probe) {
-        return probe != null && probe.isReachable();
     }
 
     /** Gives each shard the probes of its members. */
@@ -385,8 +419,14 @@ final class ClusterShards implements Shards {
     }
 
     @Override
+    public List<NodeAddress> strayAddresses() {
+        return selector.strays();
+    }
+
+    @Override
     public @Nullable FailoverTiming failoverTiming() {
         return nodes.all().stream()
+                .filter(probe -> !selector.strays().contains(probe.address()))
                 .map(NodeProbe::nodeTimeout)
                 .filter(Objects::nonNull)
                 .max(Comparator.naturalOrder())

@@ -3,8 +3,11 @@ package dev.lockstep.topology.internal.observe;
 import dev.lockstep.topology.FailoverTiming;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.SentinelView;
+import dev.lockstep.topology.internal.decide.DeploymentSelector;
 import dev.lockstep.topology.internal.decide.FailoverEstimates;
+import dev.lockstep.topology.internal.decide.MemberList;
 import dev.lockstep.topology.internal.decide.NamedPrimary;
+import dev.lockstep.topology.internal.probe.NodeProbe;
 import dev.lockstep.topology.internal.probe.ProbeContext;
 import dev.lockstep.topology.internal.probe.SentinelProbe;
 import dev.lockstep.topology.internal.probe.SentinelReport;
@@ -18,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,20 +42,52 @@ final class SentinelGroup {
     private final Map<NodeAddress, SentinelProbe> probes = new LinkedHashMap<>();
     /** The sentinels to poll: those listed now or within the last few seconds. */
     private final Membership membership = new Membership();
-    /**
-     * The IDs of all sentinels that have named a verified primary (a node that itself confirmed the role), and of the sentinels that they
-     * listed. Used to recognize that the whole group has been recreated.
-     */
-    private final Set<String> trustedIds = new HashSet<>();
+
+    private final DeploymentSelector selector;
+
+    /** Where the last report came from another group. These sentinels are polled, but their reports do not count. */
+    private final Set<NodeAddress> ignored = new HashSet<>();
 
     SentinelGroup(ProbeContext context) {
         this.context = context;
         this.seeds = context.deployment().seeds();
+        this.selector = Shards.newSelector(context);
         seeds.forEach(this::add);
     }
 
     private void add(NodeAddress address) {
         probes.computeIfAbsent(address, a -> new SentinelProbe(a, context, this::pollNow));
+    }
+
+    /** Decides which sentinels belong to this group. Returns whether it is another group than before. */
+    boolean select(Collection<NodeProbe> dataNodes, long nowNanos) {
+        List<MemberList> lists = new ArrayList<>();
+        for (SentinelProbe probe : probes.values()) {
+            SentinelReport report = probe.lastReport();
+            if (report == null || probe.isReachable()) {
+                ignored.remove(probe.address());
+            }
+            if (report != null && probe.isReachable()) {
+                lists.add(report.members(probe.address()));
+            }
+        }
+        Set<String> runIds = dataNodes.stream()
+                .filter(NodeProbe::isReachable)
+                .map(NodeProbe::runId)
+                .filter(Objects::nonNull)
+                .collect(Collectors.toSet());
+        boolean allAnswer = lists.size() == probes.size() && dataNodes.stream().allMatch(NodeProbe::isReachable);
+        boolean switched = selector.update(
+                new DeploymentSelector.Observations(lists, runIds, allAnswer, allAttempted()), nowNanos);
+        ignored.addAll(selector.strays());
+        if (switched) {
+            probes.keySet().forEach(membership::forget);
+        }
+        return switched;
+    }
+
+    DeploymentSelector selector() {
+        return selector;
     }
 
     /** Updates the set of sentinels, and sends the polls that are due. Returns the time at which to call again. */
@@ -66,8 +102,8 @@ final class SentinelGroup {
 
     private void discover(long nowNanos) {
         Map<String, NodeAddress> addressById = new LinkedHashMap<>();
-        for (SentinelProbe probe : probes.values()) {
-            if (probe.id() != null && probe.isReachable()) {
+        for (SentinelProbe probe : reachableProbes()) {
+            if (probe.id() != null) {
                 // Poll each sentinel at one address only; seeds are preferred.
                 addressById.putIfAbsent(probe.id(), probe.address());
             }
@@ -97,11 +133,14 @@ final class SentinelGroup {
 
     private boolean isAlias(SentinelProbe probe, Map<String, NodeAddress> addressById) {
         NodeAddress canonical = probe.id() == null ? null : addressById.get(probe.id());
-        return canonical != null && !canonical.equals(probe.address()) && !seeds.contains(probe.address());
+        return canonical != null
+                && !canonical.equals(probe.address())
+                && !seeds.contains(probe.address())
+                && !ignored.contains(probe.address());
     }
 
     private List<SentinelProbe> reachableProbes() {
-        return probes.values().stream().filter(SentinelProbe::isReachable).toList();
+        return probes().stream().filter(SentinelProbe::isReachable).toList();
     }
 
     private List<SentinelReport> currentReports() {
@@ -115,6 +154,7 @@ final class SentinelGroup {
     void introduce(NodeAddress sentinel, long nowNanos) {
         membership.update(Set.of(sentinel), /* authoritative= */ false, nowNanos);
         add(sentinel);
+        selector.addFallbackSeed(sentinel);
     }
 
     void pollNow() {
@@ -153,25 +193,6 @@ final class SentinelGroup {
             }
         }
         return ids.size();
-    }
-
-    /** Remembers the sentinels that name this verified primary, and the sentinels that they list. */
-    void trustSentinelsNaming(NodeAddress primary) {
-        for (SentinelReport report : currentReports()) {
-            if (context.aliases().canonical(report.namedPrimary().primary()).equals(primary)) {
-                trustedIds.addAll(report.ids());
-            }
-        }
-    }
-
-    /**
-     * Whether the answering sentinels are a new group, which shares no sentinel with the group that named the primaries so far. A
-     * sentinel that was cut off from its group is not new: it has kept its id, and lists the others.
-     */
-    boolean isNewGroup() {
-        Set<String> ids = new HashSet<>();
-        currentReports().forEach(report -> ids.addAll(report.ids()));
-        return !ids.isEmpty() && ids.stream().noneMatch(trustedIds::contains);
     }
 
     /** Whether no sentinel would promote this replica: every known sentinel is reachable, and lists it with priority 0. */
@@ -213,7 +234,7 @@ final class SentinelGroup {
     /** The nodes that are or may become the primary, by the last answer of each sentinel, reachable or not. */
     Set<NodeAddress> candidates() {
         Set<NodeAddress> nodes = new HashSet<>();
-        for (SentinelProbe probe : probes.values()) {
+        for (SentinelProbe probe : probes()) {
             SentinelReport report = probe.lastReport();
             if (report != null) {
                 nodes.add(context.aliases().canonical(report.namedPrimary().primary()));
@@ -240,7 +261,7 @@ final class SentinelGroup {
      */
     @Nullable
     FailoverTiming failoverTiming() {
-        return probes.values().stream()
+        return probes().stream()
                 .map(SentinelProbe::lastReport)
                 .filter(Objects::nonNull)
                 .map(SentinelReport::downAfter)
@@ -255,12 +276,15 @@ final class SentinelGroup {
         return probes.values().stream().allMatch(SentinelProbe::wasAttempted);
     }
 
-    Collection<SentinelProbe> probes() {
-        return probes.values();
+    /** The probes of this group's sentinels. */
+    List<SentinelProbe> probes() {
+        return probes.values().stream()
+                .filter(probe -> !ignored.contains(probe.address()))
+                .toList();
     }
 
     List<SentinelView> views() {
-        return probes.values().stream()
+        return probes().stream()
                 .map(SentinelProbe::view)
                 .sorted(Comparator.comparing(SentinelView::address))
                 .toList();

@@ -188,7 +188,6 @@ final class ShardTracker {
      *
      * @param namedPrimaries the primary that each reachable reporter names
      * @param reporterCount the number of reporters, reachable or not
-     * @param newSentinelGroup whether all sentinels are new, as when the deployment was recreated
      * @param primaryUnflagged whether there are sentinels, and no reachable sentinel flags the primary as down or failing over
      * @param discoveryComplete whether enough servers have replied or failed to choose the first primary
      * @return whether the primary or its demoted state has changed
@@ -196,7 +195,6 @@ final class ShardTracker {
     boolean decidePrimary(
             List<NamedPrimary> namedPrimaries,
             int reporterCount,
-            boolean newSentinelGroup,
             boolean primaryUnflagged,
             boolean discoveryComplete,
             long nowNanos) {
@@ -207,7 +205,6 @@ final class ShardTracker {
                 states,
                 namedPrimaries,
                 reporterCount,
-                newSentinelGroup,
                 primaryUnflagged,
                 discoveryComplete,
                 context.histories(),
@@ -361,6 +358,11 @@ final class ShardTracker {
         if (address.equals(accepted.primary())) {
             members.values().forEach(other -> other.pollUntilAnswered(nowNanos));
         }
+    }
+
+    /** Called when the reporters are those of another deployment, whose epochs are unrelated. */
+    void forgetEpoch() {
+        accepted = accepted.withoutEpoch();
     }
 
     /** Follows the primary to a new address. The map leads from old addresses to new ones. */

@@ -6,11 +6,13 @@ import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.internal.decide.DeploymentSelector;
 import dev.lockstep.topology.internal.probe.ProbeContext;
 import dev.lockstep.topology.internal.probe.UnkeptReason;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * Tracks all shards of a deployment for the {@code TopologyWatcher}: {@link SingleShard} for Sentinel and standalone, {@link ClusterShards}
@@ -20,6 +22,14 @@ sealed interface Shards permits SingleShard, ClusterShards {
 
     static Shards of(ProbeContext context) {
         return context.isCluster() ? new ClusterShards(context) : new SingleShard(context);
+    }
+
+    static DeploymentSelector newSelector(ProbeContext context) {
+        return new DeploymentSelector(
+                context.deployment().seeds(),
+                context.connectTimeoutNanos(),
+                warning -> LoggerFactory.getLogger(DeploymentSelector.class)
+                        .warn("{}: {}", context.deployment(), warning));
     }
 
     /** Sends the polls that are due, and decides on the primaries. Returns when to call again, in nanoseconds of the same clock. */
@@ -49,6 +59,9 @@ sealed interface Shards permits SingleShard, ClusterShards {
     Diagnosis diagnosis();
 
     List<SentinelView> sentinels();
+
+    /** The addresses at which sentinels or cluster nodes of another deployment answer. */
+    List<NodeAddress> strayAddresses();
 
     /** How long a failover is expected to take; null if unknown. */
     @Nullable

@@ -87,33 +87,31 @@ final class SingleShard implements Shards {
     /** Runs one cycle without blocking, and returns the time at which the next is due. */
     @Override
     public long poll(long nowNanos) {
+        if (sentinels != null && sentinels.select(nodes.all(), nowNanos)) {
+            tracker.forgetEpoch();
+            nodes.forget(probe -> true);
+        }
         long dueNanos = sentinels == null ? Long.MAX_VALUE : sentinels.poll(nowNanos, sentinelIntervalNanos(nowNanos));
         updateProbes(nowNanos);
         returnToSeed();
         updateAliases();
         tracker.setMembers(nodes.all().stream()
-                .filter(probe -> context.aliases().canonical(probe.address()).equals(probe.address()))
+                .filter(probe ->
+                        context.aliases().canonical(probe.address()).equals(probe.address()) && !isForeign(probe))
                 .toList());
         dueNanos = Math.min(dueNanos, tracker.pollMembers(nowNanos));
-        // A seed that is only an alias of another node is polled too, since it may be repointed.
+        // An alias among the seeds and a foreign server are polled too, since their addresses may be repointed.
         for (NodeProbe probe : nodes.all()) {
-            if (isSeed(probe) && !tracker.members().contains(probe)) {
+            if ((isSeed(probe) || isForeign(probe)) && !tracker.members().contains(probe)) {
                 dueNanos = Math.min(
                         dueNanos, probe.poll(nowNanos, context.healthyIntervalNanos(), tracker.isFailoverSuspected()));
             }
         }
-        boolean newSentinelGroup = sentinels != null && sentinels.isNewGroup();
         boolean primaryUnflagged = sentinels != null && sentinels.isPrimaryUnflagged();
         boolean primaryChanged = tracker.decidePrimary(
-                namedPrimaries(),
-                reporterCount(),
-                newSentinelGroup,
-                primaryUnflagged,
-                isDiscoveryComplete(nowNanos),
-                nowNanos);
-        // Remember the sentinels of a healthy primary, so that isNewGroup() can recognize a recreated deployment.
-        if (sentinels != null && tracker.acceptedAddress() != null && !tracker.isFailoverSuspected()) {
-            sentinels.trustSentinelsNaming(tracker.acceptedAddress());
+                namedPrimaries(), reporterCount(), primaryUnflagged, isDiscoveryComplete(nowNanos), nowNanos);
+        if (sentinels != null && tracker.isVerified()) {
+            sentinels.selector().commit();
         }
         if (sentinels != null) {
             detectIsolation(sentinels, nowNanos);
@@ -227,6 +225,12 @@ final class SingleShard implements Shards {
                 MAX_SENTINEL_OUTAGE_POLL_NANOS, Math.max(MIN_SENTINEL_OUTAGE_POLL_NANOS, 2 * nodeIntervalNanos));
     }
 
+    /** Whether a data node of another Sentinel group has taken this address. */
+    private boolean isForeign(NodeProbe probe) {
+        String runId = probe.runId();
+        return sentinels != null && runId != null && sentinels.selector().isForeign(runId);
+    }
+
     private boolean isSeed(NodeProbe probe) {
         return context.isSeed(probe.address());
     }
@@ -329,7 +333,7 @@ final class SingleShard implements Shards {
         if (tracker.acceptedAddress() != null) {
             listed.add(tracker.acceptedAddress());
         }
-        ReplicationInfo info = primary == null ? null : primary.info();
+        ReplicationInfo info = primary == null || isForeign(primary) ? null : primary.info();
         String currentHistory = sentinels == null && authoritative && info != null
                 ? info.position().history()
                 : "";
@@ -373,7 +377,10 @@ final class SingleShard implements Shards {
         return sentinels == null ? List.of(new NamedPrimary(likeliestPrimarySeed(), 0)) : sentinels.namedPrimaries();
     }
 
-    /** Prefers the seed with more replicas, then the higher offset, because a restarted former primary also reports the primary role. */
+    /**
+     * Prefers the seed whose data most seeds have, then more replicas, then the higher offset. A restarted former primary also reports the
+     * primary role, and so does an unrelated server at a stale address.
+     */
     private NodeAddress likeliestPrimarySeed() {
         List<NodeAddress> seeds = context.deployment().seeds();
         if (seeds.size() == 1) {
@@ -387,8 +394,8 @@ final class SingleShard implements Shards {
         if (context.firstSeedWrites()) {
             return context.aliases().canonical(seeds.get(0));
         }
-        Comparator<ReplicationInfo> byReplicasThenOffset = Comparator.<ReplicationInfo>comparingInt(
-                        info -> info.replicas().size())
+        Comparator<ReplicationInfo> byLikelihood = Comparator.comparingLong(this::countSeedsRelatedTo)
+                .thenComparingInt(info -> info.replicas().size())
                 .thenComparingLong(info -> info.position().offset());
         NodeAddress bestSeed = null;
         ReplicationInfo best = null;
@@ -400,12 +407,22 @@ final class SingleShard implements Shards {
             if (primary && bestSeed == null) {
                 bestSeed = canonical; // fallback if no seed reports a replication ID
             }
-            if (info != null && (best == null || byReplicasThenOffset.compare(info, best) > 0)) {
+            if (info != null && (best == null || byLikelihood.compare(info, best) > 0)) {
                 bestSeed = canonical;
                 best = info;
             }
         }
         return bestSeed == null ? seeds.get(0) : bestSeed;
+    }
+
+    private long countSeedsRelatedTo(ReplicationInfo primary) {
+        return tracker.members().stream()
+                .filter(probe -> isSeed(probe) && probe.isReachable())
+                .map(probe -> probe.state().history())
+                .filter(history -> history != null
+                        && context.histories()
+                                .areRelated(history, primary.position().history()))
+                .count();
     }
 
     /** How many sources name the primary: the sentinels, or else just the URI. */
@@ -421,7 +438,9 @@ final class SingleShard implements Shards {
         }
         boolean enoughSentinels =
                 sentinels.namedPrimaries().size() >= context.deployment().minimumSentinels();
-        return enoughSentinels && (connectTimeoutElapsed || (sentinels.allAttempted() && nodes.allAttempted()));
+        return enoughSentinels
+                && sentinels.selector().isSettled()
+                && (connectTimeoutElapsed || (sentinels.allAttempted() && nodes.allAttempted()));
     }
 
     /**
@@ -487,14 +506,17 @@ final class SingleShard implements Shards {
     @Override
     public Diagnosis diagnosis() {
         return new Diagnosis(
-                context.deployment(),
-                sentinels == null ? List.of() : List.copyOf(sentinels.probes()),
-                List.copyOf(nodes.all()));
+                context.deployment(), sentinels == null ? List.of() : sentinels.probes(), List.copyOf(nodes.all()));
     }
 
     @Override
     public List<SentinelView> sentinels() {
         return sentinels == null ? List.of() : sentinels.views();
+    }
+
+    @Override
+    public List<NodeAddress> strayAddresses() {
+        return sentinels == null ? List.of() : sentinels.selector().strays();
     }
 
     @Override

@@ -75,6 +75,7 @@ public final class TopologyTracker {
     private volatile Topology unverified;
 
     private volatile List<SentinelView> sentinels = List.of();
+    private volatile List<NodeAddress> strayAddresses = List.of();
     private volatile @Nullable FailoverTiming failoverTiming;
     /** A primary that the sentinels may have replaced behind a network partition; normally null. */
     private volatile @Nullable NodeAddress isolatedPrimary;
@@ -98,6 +99,10 @@ public final class TopologyTracker {
 
     public List<SentinelView> sentinels() {
         return sentinels;
+    }
+
+    public List<NodeAddress> strayAddresses() {
+        return strayAddresses;
     }
 
     public @Nullable FailoverTiming failoverTiming() {
@@ -248,6 +253,7 @@ public final class TopologyTracker {
 
     private void publish(long nowNanos) {
         sentinels = shards.sentinels();
+        strayAddresses = shards.strayAddresses();
         failoverTiming = shards.failoverTiming();
         Topology before = current;
         List<Shard> latestShards = shards.shards();

@@ -2,6 +2,7 @@ package dev.lockstep.topology.internal.probe;
 
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.decide.FailoverEstimates;
+import dev.lockstep.topology.internal.decide.MemberList;
 import dev.lockstep.topology.internal.decide.NamedPrimary;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -11,6 +12,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  * @param otherSentinels the addresses of the other sentinels, by ID
  * @param addresslessSentinelCount how many more it still counts, although a sentinel with a new ID has taken their address
  * @param downAfter its {@code down-after-milliseconds}; null if it reports none
+ * @param runIds those of the data nodes that it has reached
  */
 public record SentinelReport(
         @Nullable String id,
@@ -32,15 +36,32 @@ public record SentinelReport(
         Set<NodeAddress> priorityZeroReplicas,
         Map<String, NodeAddress> otherSentinels,
         int addresslessSentinelCount,
-        @Nullable Duration downAfter) {
+        @Nullable Duration downAfter,
+        Set<String> runIds) {
 
-    /** The ids of the sentinel itself, if it reports one, and of all others that it knows. */
-    public Set<String> ids() {
-        Set<String> ids = new HashSet<>(otherSentinels.keySet());
+    /**
+     * The servers of this sentinel's group. A sentinel's ID alone proves nothing: some charts derive it from the pod's name, and a sentinel
+     * keeps it in another group. So a peer's ID counts together with its address, and the reporter's together with its primary's.
+     */
+    public MemberList members(NodeAddress reporter) {
+        Set<String> ids = new HashSet<>(runIds);
+        otherSentinels.forEach((peerId, address) -> ids.add("peer " + peerId + " " + address));
         if (id != null) {
-            ids.add(id);
+            ids.add("self " + id + " " + namedPrimary.primary());
+        } else if (ids.isEmpty()) {
+            ids.add("anonymous " + reporter);
         }
-        return ids;
+        return new MemberList(reporter, ids, namedPrimary.primary(), replicas, stage());
+    }
+
+    private MemberList.Stage stage() {
+        if (!otherSentinels.isEmpty()) {
+            return MemberList.Stage.JOINED;
+        }
+        if (runIds.isEmpty()) {
+            return MemberList.Stage.BLANK;
+        }
+        return replicas.isEmpty() && namedPrimary.epoch() == 0 ? MemberList.Stage.UNFORMED : MemberList.Stage.ALONE;
     }
 
     /** The raw replies to SENTINEL MYID, MASTER, GET-MASTER-ADDR-BY-NAME, REPLICAS and SENTINELS. */
@@ -88,7 +109,11 @@ public record SentinelReport(
                     priorityZeroReplicas,
                     otherSentinels,
                     addresslessSentinelCount,
-                    FailoverEstimates.parseMillis(master.get(FailoverEstimates.DOWN_AFTER)));
+                    FailoverEstimates.parseMillis(master.get(FailoverEstimates.DOWN_AFTER)),
+                    Stream.concat(Stream.of(master), replicas.stream())
+                            .map(node -> node.getOrDefault("runid", ""))
+                            .filter(runId -> !runId.isEmpty())
+                            .collect(Collectors.toSet()));
         }
 
         private static long parseEpoch(@Nullable String text) {

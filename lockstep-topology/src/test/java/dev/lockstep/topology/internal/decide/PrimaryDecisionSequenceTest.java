@@ -225,7 +225,7 @@ class PrimaryDecisionSequenceTest {
                     heard.add(words.get(i));
                 }
             }
-            return new ShardObservations(sights, heard, SENTINELS, false, sights.size() == NODES, histories);
+            return new ShardObservations(sights, heard, SENTINELS, sights.size() == NODES, histories);
         }
     }
 }

@@ -541,7 +541,7 @@ public class PrimaryDecisionTest {
                 histories.learn(node.info());
             }
         }
-        return new ShardObservations(nodes, words, known, false, settled, histories);
+        return new ShardObservations(nodes, words, known, settled, histories);
     }
 
     private void says(NodeAddress primary, long epoch) {

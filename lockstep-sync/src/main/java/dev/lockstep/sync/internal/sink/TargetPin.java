@@ -1,0 +1,150 @@
+package dev.lockstep.sync.internal.sink;
+
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.topology.internal.OwnerOnly;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Implements {@code --pin-target}: keeps the {@link TargetIdentity} in a file, so that a restarted copy refuses another deployment at its
+ * target's address. Does nothing without that option. Thread-safe.
+ */
+public final class TargetPin {
+
+    private static final Logger LOG = LoggerFactory.getLogger(TargetPin.class);
+    private static final String HEADER = "lockstep-target-pin 1";
+
+    private final ServerAccess target;
+    private final CopyOptions options;
+    private final Path file;
+
+    /** The file's content; null if there is no file. */
+    private @Nullable TargetIdentity pinned;
+
+    /** The identity at the lease's last renewal. */
+    private TargetIdentity latest = TargetIdentity.UNKNOWN;
+
+    private boolean active;
+    private boolean saveFailed;
+
+    /** @throws OperatorNeededException if the file cannot be read */
+    public TargetPin(ServerAccess target, CopyOptions options) {
+        this.target = target;
+        this.options = options;
+        this.file = options.pinFile(target.deployment()).toAbsolutePath();
+        this.pinned = options.pinsTarget ? read(file) : null;
+    }
+
+    private static @Nullable TargetIdentity read(Path file) {
+        try {
+            List<String> lines = Files.readAllLines(file);
+            if (lines.size() < 2 || !lines.get(0).equals(HEADER)) {
+                throw new IOException("expected '" + HEADER + "' and a list of IDs");
+            }
+            return new TargetIdentity(Set.copyOf(lines.subList(1, lines.size())));
+        } catch (NoSuchFileException e) {
+            return null;
+        } catch (IOException e) {
+            throw new OperatorNeededException(
+                    "The target's pin " + file + " cannot be read: " + e
+                            + ". Check where the target's address leads, then delete the file",
+                    e);
+        }
+    }
+
+    /** Why the copy must not write to the deployment whose slot 0 this node owns; null if it may. Changes nothing. */
+    public synchronized @Nullable String rejectionReason(ServerConnection node)
+            throws RetryLaterException, InterruptedException {
+        // The keys are read first: a process that refills the target stores its IDs before any key.
+        if (pinned == null
+                || !TargetIdentity.holdsKeys(target, node)
+                || pinned.matches(withStoredIds(TargetIdentity.ofServers(node, target.isSharded()), node))) {
+            return null;
+        }
+        return node
+                + " is not the pinned target, and holds keys; expected the deployment that was copied to so far (--pin-target)."
+                + " Check where the target's address leads. " + overwriteAdvice();
+    }
+
+    String overwriteAdvice() {
+        return "If it is to be overwritten, " + (options.pinsTarget ? "delete " + file + " and " : "") + "start again";
+    }
+
+    synchronized OptionalLong dataId() {
+        return pinned == null ? OptionalLong.empty() : pinned.dataId();
+    }
+
+    private TargetIdentity withStoredIds(TargetIdentity servers, ServerConnection node)
+            throws RetryLaterException, InterruptedException {
+        return servers.withStoredIds(
+                node, options.selection.metadataKeys(), options.eventualMember().count());
+    }
+
+    /** Follows the target's restarts and failovers. The lease must just have been renewed on this connection. */
+    synchronized void update(TargetIdentity servers, ServerConnection node)
+            throws RetryLaterException, InterruptedException {
+        if (options.pinsTarget) {
+            latest = withStoredIds(servers, node);
+            save();
+        }
+    }
+
+    /** Writes the file from now on. Called once the copy has accepted its target, so that a refused start pins nothing. */
+    public synchronized void activate() {
+        active = options.pinsTarget;
+        save();
+    }
+
+    private void save() {
+        if (!active || latest.equals(pinned)) {
+            return;
+        }
+        try {
+            write(latest);
+            pinned = latest;
+            saveFailed = false;
+        } catch (IOException e) {
+            String message =
+                    "The target's pin " + file + " cannot be written: " + e + ". Make room, or choose another --spool";
+            if (pinned == null) {
+                throw new OperatorNeededException(message, e);
+            }
+            if (!saveFailed) {
+                LOG.warn("{}. The earlier pin stays in force", message);
+            }
+            saveFailed = true;
+        }
+    }
+
+    private void write(TargetIdentity identity) throws IOException {
+        Path folder = OwnerOnly.createDirectories(options.spoolRoot.toAbsolutePath());
+        Path draft = folder.resolve(file.getFileName() + ".tmp");
+        ByteBuffer bytes =
+                StandardCharsets.UTF_8.encode(HEADER + "\n" + String.join("\n", new TreeSet<>(identity.ids())) + "\n");
+        try (FileChannel channel = OwnerOnly.open(
+                draft, StandardOpenOption.CREATE, StandardOpenOption.TRUNCATE_EXISTING, StandardOpenOption.WRITE)) {
+            while (bytes.hasRemaining()) {
+                channel.write(bytes);
+            }
+            channel.force(true);
+        }
+        Files.move(draft, file, StandardCopyOption.ATOMIC_MOVE);
+    }
+}
