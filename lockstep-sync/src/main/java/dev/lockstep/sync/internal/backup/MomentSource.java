@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.internal.InfoText;
@@ -18,6 +19,8 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -44,6 +47,10 @@ final class MomentSource implements AutoCloseable {
     private final Clock clock;
     private final SourceNodes nodes;
     private final MomentSchedule schedule = new MomentSchedule();
+
+    /** How far this machine's clock is ahead of each primary's, as far as its replies have shown. */
+    private final Map<NodeAddress, Duration> skewByNode = new HashMap<>();
+
     private @Nullable Instant serverTime;
     private Duration lastLatency = Duration.ZERO;
 
@@ -151,17 +158,25 @@ final class MomentSource implements AutoCloseable {
             throw e;
         }
         Instant receivedAt = clock.instant();
-        sampledAt = sentAt.isAfter(receivedAt) ? receivedAt : sentAt;
+        sampledAt = primaries.isEmpty() ? receivedAt : Instant.MIN;
         List<PrimarySample> samples = new ArrayList<>();
-        for (Reply reply : replies) {
+        for (int i = 0; i < replies.size(); i++) {
+            Reply reply = replies.get(i);
             samples.add(parseSample(sharded ? reply.elements() : List.of(reply)));
-            // A reply may wait on a slow link. The primary's clock tells, unless it disagrees with this machine's.
-            Instant time = serverTime == null || serverTime.isBefore(sentAt) || serverTime.isAfter(receivedAt)
+            Instant time = serverTime == null
                     ? receivedAt
-                    : serverTime;
+                    : toLocalTime(primaries.get(i).node(), serverTime, sentAt, receivedAt);
             sampledAt = time.isAfter(sampledAt) ? time : sampledAt;
         }
         return samples;
+    }
+
+    /** A reply may wait on a slow link, so only the primary's clock dates it. Its skew is corrected until the time fits the request. */
+    private Instant toLocalTime(NodeAddress node, Instant nodeTime, Instant sentAt, Instant receivedAt) {
+        Instant estimate = nodeTime.plus(skewByNode.getOrDefault(node, Duration.ZERO));
+        Instant time = Collections.min(List.of(receivedAt, Collections.max(List.of(sentAt, estimate))));
+        skewByNode.put(node, Duration.between(nodeTime, time));
+        return time;
     }
 
     private CompletableFuture<Reply> sendQuery(ServerConnection node) {

@@ -181,10 +181,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
                 throw new DivergenceException(String.valueOf(e.getMessage()));
             }
             repaired.add(key);
-            context.warnings()
-                    .accept(
-                            "A key is not read again as a precaution: " + e.getMessage()
-                                    + ". It can differ only if it gets data from keys or fields with a TTL. If so, run lockstep verify");
+            LateWriteRepairs.warnOfSkippedPrecaution(context, String.valueOf(e.getMessage()));
             return;
         }
         LongSummaryStatistics offsets = pendingValues.values().stream()

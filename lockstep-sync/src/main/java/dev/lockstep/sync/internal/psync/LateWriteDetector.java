@@ -66,7 +66,7 @@ final class LateWriteDetector {
     private final FieldExpiries fieldExpiries;
     private final LateWriteRepairs repairs;
 
-    /** When a probe last found each key missing. */
+    /** When a write last found each key missing, or may have. */
     private final ExpiryTable missingKeys;
 
     /** Keys that were recreated before this time are not in {@code missingKeys}. */
@@ -187,7 +187,13 @@ final class LateWriteDetector {
     }
 
     private void checkDeadline(Check check, long expireAtMillis) throws InterruptedException {
-        if (expireAtMillis <= clock.nowMillis()) {
+        if (expireAtMillis > clock.nowMillis()) {
+            return;
+        }
+        if (check.use() == KeyUse.MODIFY) {
+            missingKeys.put(check.keyHash(), clock.nowMillis());
+            repairs.addExpiring(check.command());
+        } else {
             repairs.add(check.command(), check.keyIndex());
         }
     }

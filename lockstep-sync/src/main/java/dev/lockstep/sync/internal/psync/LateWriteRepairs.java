@@ -5,22 +5,29 @@ import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.sink.CopyContext;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
 /** Marks the keys of late writes as suspect, or warns if the source does not allow their repair. Confined to one thread. */
 final class LateWriteRepairs {
 
+    private static final long READ_RETRY_NANOS = TimeUnit.SECONDS.toNanos(30);
+
     private final CopySession session;
     private final SuspectKeys suspectKeys;
     private final BooleanSupplier isLagging;
-    private boolean hasTriedToRead;
+    private long nextReadNanos;
+    private boolean hasTestedRead;
+    private boolean hasWarnedOfSkips;
     private boolean canReadSource = true;
 
     LateWriteRepairs(CopySession session, SuspectKeys suspectKeys, BooleanSupplier isLagging) {
         this.session = session;
         this.suspectKeys = suspectKeys;
         this.isLagging = isLagging;
+        this.nextReadNanos = session.context().nowNanos();
     }
 
     /**
@@ -35,17 +42,33 @@ final class LateWriteRepairs {
         }
     }
 
-    /** Marks the keys that a command writes, although nothing shows that it was late. */
-    void addPrecautionary(TargetCommand command) throws InterruptedException {
+    /** Marks the keys that a command writes if there is room. The source is about to delete them, which repairs them too. */
+    void addExpiring(TargetCommand command) throws InterruptedException {
         if (canRead(command.firstKey())) {
             suspectKeys.addPrecautionary(command.database(), command.args());
         }
     }
 
+    /** Marks the keys that a command writes, although nothing shows that it was late. */
+    void addPrecautionary(TargetCommand command) throws InterruptedException {
+        if (canRead(command.firstKey())
+                && !suspectKeys.addPrecautionary(command.database(), command.args())
+                && !hasWarnedOfSkips) {
+            hasWarnedOfSkips = true;
+            warnOfSkippedPrecaution(session.context(), "too many keys await repair");
+        }
+    }
+
+    static void warnOfSkippedPrecaution(CopyContext context, String reason) {
+        context.warnings()
+                .accept("Not all results of commands such as LMOVE, SUNIONSTORE and HINCRBY are read again, because "
+                        + reason + ". They can differ only if their inputs have a TTL. If so, run lockstep verify");
+    }
+
     private boolean canRead(DatabaseKey key) throws InterruptedException {
         KeySelection selection = session.context().selection();
-        if (!hasTriedToRead && selection.selectsUserKey(key)) {
-            hasTriedToRead = true;
+        if (!hasTestedRead && session.context().nowNanos() - nextReadNanos >= 0 && selection.selectsUserKey(key)) {
+            hasTestedRead = true;
             try {
                 new KeyTranslator(session.reader(), selection).read(List.of(key));
             } catch (DivergenceException e) {
@@ -56,8 +79,11 @@ final class LateWriteRepairs {
                                 "Keys that expire in the target before a write reaches them may differ, because "
                                         + e.getMessage()
                                         + ". Grant the source's user +dump +pexpiretime +memory|usage +multi +exec, and run lockstep verify");
-            } catch (RetryLaterException | SourceReader.ValueTooLargeException e) {
-                // the repair handles both
+            } catch (RetryLaterException e) {
+                hasTestedRead = false;
+                nextReadNanos = session.context().nowNanos() + READ_RETRY_NANOS;
+            } catch (SourceReader.ValueTooLargeException e) {
+                // the repair handles it
             }
         }
         return canReadSource;

@@ -183,7 +183,8 @@ final class StreamFollower {
             }
             lateWrites.onProgress(
                     timeline.lastSampleUpTo(applier.appliedOffset()), catchUp.stage() == LiveDecision.Stage.DELAYING);
-            if (lateWrites.expiries().isScanPageDue()) {
+            // The scan would miss the keys of a slot that is being imported.
+            if (slotsSettled && lateWrites.expiries().isScanPageDue()) {
                 applier.drain();
                 lateWrites.expiries().scanNextPage();
             }

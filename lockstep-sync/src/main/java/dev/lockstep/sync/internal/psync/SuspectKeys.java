@@ -67,7 +67,7 @@ final class SuspectKeys {
      */
     private final Map<DatabaseKey, Set<ByteBuffer>> fields = new HashMap<>();
 
-    /** The suspect keys of which nothing shows that they differ. They are not worth a full copy. */
+    /** The suspect keys of which nothing shows a lasting difference. They are not worth a full copy. */
     private final Set<DatabaseKey> precautionary = new HashSet<>();
 
     /** The keys that were too large for a precautionary repair. */
@@ -150,9 +150,13 @@ final class SuspectKeys {
         }
     }
 
-    /** Adds the keys that a command writes as a precaution. */
-    void addPrecautionary(int database, RespCommand args) {
+    /** Adds the keys that a command writes as a precaution. Returns false, and adds none, if half of the capacity is taken. */
+    boolean addPrecautionary(int database, RespCommand args) {
+        if (spareCapacity(MAX_KEYS) <= 0) {
+            return false;
+        }
         addWritten(Objects.requireNonNull(ReplicatedCommand.of(args)), database, args, /* isPrecaution= */ true);
+        return true;
     }
 
     /** Gives up the repair of a key, now and later, if that is only a precaution. Returns whether it is. */

@@ -39,6 +39,8 @@ final class TargetExpiries {
     /** An evicted time that is closer than this may pass while a command is in flight, so a probe is the better check. */
     private static final long MIN_BOUND_LEAD_MILLIS = 60_000;
 
+    private static final long MIN_RESCAN_PAUSE_MILLIS = TimeUnit.MINUTES.toMillis(5);
+
     private static final long SCAN_RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final CopySession session;
@@ -55,6 +57,8 @@ final class TargetExpiries {
 
     private long horizonMillis;
     private boolean needsScan;
+    private long scanStartMillis;
+    private long nextRescanMillis;
     private @Nullable TargetKeyScan scan;
     private long nextPageNanos;
     private boolean hasLoggedOverflow;
@@ -67,6 +71,7 @@ final class TargetExpiries {
         this.hash = context.newHash();
         this.table = new ExpiryTable(() -> context.memory().bytesPerShard(MemoryBudget.Use.EXPIRY_TIMES));
         this.nextPageNanos = context.nowNanos();
+        this.nextRescanMillis = clock.nowMillis() + MIN_RESCAN_PAUSE_MILLIS;
     }
 
     /** Makes every key's time unknown. */
@@ -86,6 +91,9 @@ final class TargetExpiries {
                     "Source shard {} has more keys with a TTL than the heap can track. The copy stays exact, but sends more commands"
                             + " to the target, and reads new keys with a TTL again from the source. A larger heap (-Xmx) avoids that",
                     session.shardNumber());
+        }
+        if (areEvictedKeysDue() && scanEndMillis != UNSCANNED && clock.nowMillis() >= nextRescanMillis) {
+            invalidate(); // a scan finds the keys that expire soonest now
         }
     }
 
@@ -178,6 +186,7 @@ final class TargetExpiries {
         long startNanos = context.nowNanos();
         try {
             if (scan == null) {
+                scanStartMillis = clock.nowMillis();
                 scan = session.sweep().expiryScan(this::onScanned);
             }
             boolean hasMore = scan.scanNextPage();
@@ -186,6 +195,8 @@ final class TargetExpiries {
                 scan = null;
                 needsScan = false;
                 scanEndMillis = clock.nowMillis();
+                nextRescanMillis = scanEndMillis
+                        + Math.max(MIN_RESCAN_PAUSE_MILLIS, SCAN_PAUSE_FACTOR * (scanEndMillis - scanStartMillis));
             }
             nextPageNanos = context.nowNanos() + SCAN_PAUSE_FACTOR * (context.nowNanos() - startNanos);
         } catch (RetryLaterException e) {

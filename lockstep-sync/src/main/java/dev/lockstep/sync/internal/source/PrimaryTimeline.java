@@ -38,6 +38,9 @@ public final class PrimaryTimeline {
     private final TreeMap<Long, Span> spansByOffset = new TreeMap<>();
     private final ArrayDeque<Long> unansweredNanos = new ArrayDeque<>();
 
+    /** When the oldest poll was sent that was overdue at a disconnect; null once another poll is answered. */
+    private @Nullable Long stalledSinceNanos;
+
     public PrimaryTimeline(LongSupplier nanoClock) {
         this.nanoClock = nanoClock;
     }
@@ -52,7 +55,14 @@ public final class PrimaryTimeline {
         // Higher offsets were lost in a failover or a restart.
         NavigableMap<Long, Span> replaced = spansByOffset.tailMap(position.offset(), true);
         Sample first =
-                replaced.isEmpty() ? sample : replaced.firstEntry().getValue().first();
+                new Sample(position, stalledSinceNanos == null ? sample.sentNanos() : stalledSinceNanos, serverMillis);
+        if (!replaced.isEmpty()) {
+            Sample earlier = replaced.firstEntry().getValue().first();
+            first = earlier.position().equals(position)
+                    ? earlier
+                    : new Sample(position, earlier.sentNanos(), serverMillis);
+        }
+        stalledSinceNanos = null;
         replaced.clear();
         spansByOffset.put(position.offset(), new Span(first, sample));
         if (spansByOffset.size() > MAX_ENTRIES) {
@@ -79,17 +89,22 @@ public final class PrimaryTimeline {
     }
 
     synchronized void onDisconnected() {
+        stalledSinceNanos = overdueSinceNanos();
         unansweredNanos.clear();
     }
 
     /** The age of the oldest write after this offset; 0 if there is no sign of one. */
     public synchronized long lagMillis(long offset) {
         Map.Entry<Long, Span> next = spansByOffset.higherEntry(offset);
-        if (next != null) {
-            return millisSince(next.getValue().first().sentNanos());
-        }
-        long waitedMillis = unansweredNanos.isEmpty() ? 0 : millisSince(unansweredNanos.element());
-        return waitedMillis > OVERDUE_MILLIS ? waitedMillis : 0;
+        Long sinceNanos = next == null
+                ? overdueSinceNanos()
+                : (Long) next.getValue().first().sentNanos();
+        return sinceNanos == null ? 0 : millisSince(sinceNanos);
+    }
+
+    private @Nullable Long overdueSinceNanos() {
+        Long oldestNanos = stalledSinceNanos == null ? unansweredNanos.peek() : stalledSinceNanos;
+        return oldestNanos != null && millisSince(oldestNanos) > OVERDUE_MILLIS ? oldestNanos : null;
     }
 
     private long millisSince(long nanos) {
@@ -102,18 +117,20 @@ public final class PrimaryTimeline {
         return entry == null ? null : entry.getValue().last();
     }
 
-    /** As {@link ArrivalTimes#partAt}, but with the primary's time if a poll shows that the write ran before it arrived. */
+    /** As {@link ArrivalTimes#partAt}, but with the time bounded by the primary's clock at the polls before and after the write. */
     public synchronized ArrivalTimes.Part partAt(long offset, ArrivalTimes arrivals) {
         ArrivalTimes.Part part = arrivals.partAt(offset);
         Map.Entry<Long, Span> next = spansByOffset.ceilingEntry(offset);
-        if (next == null || part.arrivalMillis().isEmpty()) {
+        if (part.arrivalMillis().isEmpty()) {
             return part;
         }
-        return new ArrivalTimes.Part(
-                Math.min(part.endOffset(), next.getKey()),
-                OptionalLong.of(Math.min(
-                        part.arrivalMillis().getAsLong(),
-                        next.getValue().first().serverMillis())));
+        Sample previous = lastSampleUpTo(offset - 1);
+        long millis = Math.max(part.arrivalMillis().getAsLong(), previous == null ? 0 : previous.serverMillis());
+        return next == null
+                ? new ArrivalTimes.Part(part.endOffset(), OptionalLong.of(millis))
+                : new ArrivalTimes.Part(
+                        Math.min(part.endOffset(), next.getKey()),
+                        OptionalLong.of(Math.min(millis, next.getValue().first().serverMillis())));
     }
 
     /** Drops what only concerns lower offsets. */

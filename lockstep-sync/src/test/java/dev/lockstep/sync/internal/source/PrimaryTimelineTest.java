@@ -52,6 +52,31 @@ class PrimaryTimelineTest {
     }
 
     @Test
+    void aStallOutlastsItsConnection() {
+        poll(0, 10);
+        timeline.onPollSent();
+        millis = 15_000;
+        timeline.onDisconnected();
+        assertThat(timeline.lagMillis(10)).isEqualTo(15_000);
+
+        poll(20_000, 30);
+        assertThat(timeline.lagMillis(10)).isEqualTo(20_000);
+        assertThat(timeline.lagMillis(30)).isZero();
+    }
+
+    @Test
+    void neitherALostOffsetNorASlowLocalClockDatesAWriteTooEarly() {
+        ArrivalTimes arrivals = new ArrivalTimes();
+        arrivals.onConnected(0, 0, 29_900);
+        poll(1_000, 5_000);
+        poll(31_000, 3_000);
+        arrivals.onReceived(4_000, 30_000);
+
+        assertThat(timeline.partAt(2_000, arrivals).arrivalMillis()).hasValue(30_000);
+        assertThat(timeline.partAt(4_000, arrivals).arrivalMillis()).hasValue(31_000);
+    }
+
+    @Test
     void writesThatAFailoverHasLostAreNoLag() {
         poll(1_000, 100);
         poll(5_000, 80);
