@@ -4,6 +4,8 @@ import dev.lockstep.topology.Position;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,6 +23,11 @@ import org.jspecify.annotations.Nullable;
  *     migrated to the shard. Those writes have left the journal, so they are not listed
  */
 public record LostWrites(String shard, String history, List<Write> writes, long forgotten, boolean confirmedToo) {
+
+    /** The leading words of a key, such as {@code spring:session:sessions:}. What follows may be a secret. */
+    private static final Pattern NAMESPACE = Pattern.compile("^(?:[A-Za-z_.-]{0,12}:){1,4}");
+
+    private static final int SHOWN_CHARACTERS = 4;
 
     /**
      * One lost write. A command with several keys is listed once for each key.
@@ -47,7 +54,16 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
         writes = List.copyOf(writes);
     }
 
-    /** A readable summary: the number of writes, and the first keys. */
+    private static String shorten(String key) {
+        Matcher namespace = NAMESPACE.matcher(key);
+        int start = namespace.find() ? namespace.end() : 0;
+        int rest = key.codePointCount(start, key.length());
+        return rest <= SHOWN_CHARACTERS
+                ? key
+                : key.substring(0, key.offsetByCodePoints(start, Math.min(SHOWN_CHARACTERS, rest / 2))) + "…";
+    }
+
+    /** A summary for logs: the number of writes, and the first keys. These are shortened, since a key may hold a session's ID. */
     @Override
     public String toString() {
         if (writes.isEmpty() && (confirmedToo || forgotten > 0)) {
@@ -58,8 +74,12 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
                             ? ". After a failover, it may lack the keys of slots that had just moved to it"
                             : "");
         }
-        List<String> keys =
-                writes.stream().map(Write::keyText).distinct().limit(6).toList();
+        List<String> keys = writes.stream()
+                .map(Write::keyText)
+                .distinct()
+                .limit(6)
+                .map(LostWrites::shorten)
+                .toList();
         String examples = keys.size() > 5 ? String.join(", ", keys.subList(0, 5)) + ", …" : String.join(", ", keys);
         long certainCount = writes.stream().filter(Write::certain).count();
         boolean anyUncertain = certainCount < writes.size();

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** What the log says of lost writes. */
 class LostWritesTest {
@@ -18,5 +20,21 @@ class LostWritesTest {
         assertThat(new LostWrites("s", "h", List.of(lost, doubtful), 0, true).toString())
                 .startsWith("Possibly 2 writes lost in shard s (a, b), 1 of them for certain;")
                 .contains("or Lockstep cannot tell");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "spring:session:sessions:3f2b8c1e-7a44-4d09-b6c5-91e0d27a5f68, spring:session:sessions:3f2b…",
+        "sess:9fK2mQ7xLp0aZr4T:data, sess:9fK2…",
+        "qwhzkdmvnxplrtsbcfgy:data, qwhz…",
+        "otp:493817, otp:493…",
+        "user:42, user:42"
+    })
+    void theSummaryShortensKeys(String key, String shown) {
+        LostWrites.Write write = new LostWrites.Write(UTF_8.encode(key), null, true, false);
+
+        assertThat(new LostWrites("s", "h", List.of(write), 0, false).toString())
+                .endsWith("(" + shown + ")");
+        assertThat(write.keyText()).isEqualTo(key);
     }
 }
