@@ -7,7 +7,6 @@ import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.FileAttribute;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
@@ -37,17 +36,15 @@ public final class FolderLock implements Closeable {
      * @param file the real path of the lock file
      * @param lockedException creates the exception from the PID of the lock's holder
      */
-    public static <E extends Exception> FolderLock acquire(
-            Path file, Function<String, E> lockedException, FileAttribute<?>... attributes) throws IOException, E {
+    public static <E extends Exception> FolderLock acquire(Path file, Function<String, E> lockedException)
+            throws IOException, E {
         if (!LOCKED_FILES.add(file)) {
             throw lockedException.apply(OWN_PID);
         }
         FileChannel channel = null;
         try {
-            channel = FileChannel.open(
-                    file,
-                    Set.of(StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE),
-                    attributes);
+            channel =
+                    OwnerOnly.open(file, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
             if (channel.tryLock() == null) {
                 ByteBuffer bytes = ByteBuffer.allocate(32);
                 channel.read(bytes, 0);

@@ -309,6 +309,10 @@ Not connected
     未连接
 the spool cannot be written: {}
     无法写入 spool：{1}
+Its folder {} holds {} MB, and its disk has {} MB free
+    其目录 {1} 占用 {2} MB，所在磁盘剩余 {3} MB
+Free space on that disk, or choose a folder on another (--spool for sync, --dir for backup)
+    请释放该磁盘的空间，或改用其他磁盘上的目录（sync 用 --spool，backup 用 --dir）
 The full copy from {} was given up: {}
     已放弃从 {1} 全量同步：{2}
 Nothing is received from {}: {}

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.archive;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.topology.internal.FolderLock;
+import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -14,15 +15,12 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFileAttributes;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
@@ -37,7 +35,7 @@ final class PrivateFiles {
     /** Creates the folder that the user specified, if it is missing. */
     static Path createRootFolder(Path folder) throws IOException {
         if (!Files.isDirectory(folder)) {
-            Files.createDirectories(folder, permissions(folder, "rwx------"));
+            OwnerOnly.createDirectories(folder);
             force(parent(folder));
         }
         return folder;
@@ -72,23 +70,18 @@ final class PrivateFiles {
         if (Files.notExists(file)) {
             create(file).close(); // only before the lock: closing any channel to the file would release it
         }
-        return FolderLock.acquire(
-                        file,
-                        pid -> new OperatorNeededException(errorForPid.apply(pid)),
-                        permissions(file, "rw-------"))
+        return FolderLock.acquire(file, pid -> new OperatorNeededException(errorForPid.apply(pid)))
                 .writePid();
     }
 
     /** Opens an empty file, in place of any that has this name. */
     static FileChannel create(Path file) throws IOException {
-        FileChannel channel = FileChannel.open(
+        FileChannel channel = OwnerOnly.open(
                 file,
-                Set.of(
-                        StandardOpenOption.CREATE,
-                        StandardOpenOption.TRUNCATE_EXISTING,
-                        StandardOpenOption.WRITE,
-                        LinkOption.NOFOLLOW_LINKS),
-                permissions(file, "rw-------"));
+                StandardOpenOption.CREATE,
+                StandardOpenOption.TRUNCATE_EXISTING,
+                StandardOpenOption.WRITE,
+                LinkOption.NOFOLLOW_LINKS);
         try {
             inheritParentOwner(file);
             return channel;
@@ -177,7 +170,7 @@ final class PrivateFiles {
 
     /** Fsyncs a file or directory. */
     static void force(Path path) throws IOException {
-        if (isPosix(path)) {
+        if (OwnerOnly.isPosix(path)) {
             try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
                 channel.force(true);
             }
@@ -186,15 +179,5 @@ final class PrivateFiles {
 
     private static Path parent(Path path) {
         return Objects.requireNonNull(path.toAbsolutePath().getParent());
-    }
-
-    private static FileAttribute<?>[] permissions(Path path, String mode) {
-        return isPosix(path)
-                ? new FileAttribute<?>[] {PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(mode))}
-                : new FileAttribute<?>[0];
-    }
-
-    private static boolean isPosix(Path path) {
-        return path.getFileSystem().supportedFileAttributeViews().contains("posix");
     }
 }

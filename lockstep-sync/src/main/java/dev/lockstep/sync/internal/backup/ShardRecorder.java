@@ -52,7 +52,7 @@ final class ShardRecorder {
     private static final Duration MAX_SNAPSHOT_BACKOFF = Duration.ofMinutes(10);
     private static final Duration MAX_BACKOFF_DURING_MIGRATION = Duration.ofMinutes(1);
     /** Practically no size limit but the disk's, with files of 16 MiB. */
-    private static final SpoolLimits SPOOL_LIMITS = new SpoolLimits(1L << 50, 16 << 20);
+    private static final SpoolLimits SPOOL_LIMITS = SpoolLimits.of(1L << 50);
 
     /**
      * What all recorders of a backup share.
@@ -174,6 +174,7 @@ final class ShardRecorder {
     private void runLoop() {
         try (poller) {
             while (!stopped) {
+                long freeBytesBefore = freeBytes();
                 try {
                     connectAndRecord();
                 } catch (OutOfMemoryError e) {
@@ -190,14 +191,32 @@ final class ShardRecorder {
                                 e instanceof IOException
                                         ? "cannot be written: " + e.getMessage()
                                         : "is held up: " + e.getMessage());
+                        long tooFewBytes = Math.min(freeBytesBefore, freeBytes());
                         // Each snapshot costs the source a fork, so a disk that stays full must not ask for many.
                         Thread.sleep((runFolder == null ? snapshotBackoff : RETRY_DELAY).toMillis());
+                        if (runFolder == null && String.valueOf(e.getMessage()).contains("No space left")) {
+                            awaitFreeSpaceAbove(tooFewBytes);
+                        }
                     }
                 }
             }
         } catch (InterruptedException e) {
             // it was stopped
         }
+    }
+
+    /** Waits for at most the longest backoff, since the next snapshot may be smaller. */
+    private void awaitFreeSpaceAbove(long bytes) throws InterruptedException {
+        for (long left = MAX_SNAPSHOT_BACKOFF.minus(snapshotBackoff).dividedBy(RETRY_DELAY);
+                left > 0 && !stopped && freeBytes() <= bytes + (1 << 20);
+                left--) {
+            warn("has no room for a snapshot in " + context.archive.folder() + ". Free space on that disk");
+            Thread.sleep(RETRY_DELAY.toMillis());
+        }
+    }
+
+    private long freeBytes() {
+        return context.archive.folder().toFile().getUsableSpace();
     }
 
     private void warn(String problem) {

@@ -272,13 +272,22 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
             decoder.feed(bytes);
         } catch (IOException e) {
             boolean full = e instanceof SpoolFullException;
-            String reason = full ? String.valueOf(e.getMessage()) : "the spool cannot be written: " + e;
+            String reason = full ? String.valueOf(e.getMessage()) : describeWriteFailure(e);
             if (receivingSnapshot) {
                 owner.stop("The full copy from " + node + " was given up: " + reason);
             } else {
                 owner.pause("Nothing is received from " + node + ": " + reason, full);
             }
         }
+    }
+
+    private String describeWriteFailure(IOException e) {
+        String cause = e.getClass() == IOException.class ? e.getMessage() : e.toString();
+        long usedMegabytes = spool.usedBytes() >> 20;
+        long freeMegabytes = spool.folder().toFile().getUsableSpace() >> 20;
+        return "the spool cannot be written: " + cause + ". Its folder " + spool.folder() + " holds " + usedMegabytes
+                + " MB, and its disk has " + freeMegabytes
+                + " MB free. Free space on that disk, or choose a folder on another (--spool for sync, --dir for backup)";
     }
 
     @Override

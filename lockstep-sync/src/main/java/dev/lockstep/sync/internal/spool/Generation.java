@@ -2,10 +2,10 @@ package dev.lockstep.sync.internal.spool;
 
 import dev.lockstep.sync.internal.command.StreamBytes;
 import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.internal.OwnerOnly;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +39,9 @@ public final class Generation {
     /** The highest offset that any slot of the target is known to have applied; -1 if unknown. */
     private volatile long appliedOffset = -1;
 
+    /** The offset of the last {@link #release}. */
+    private volatile long releasedOffset;
+
     private boolean discarded;
 
     private Generation(
@@ -53,7 +56,7 @@ public final class Generation {
     /** Creates a generation at a position, with or without a snapshot. */
     static Generation create(Path folder, StreamStart origin, boolean withSnapshot, Spool.Shared shared)
             throws IOException {
-        Files.createDirectories(folder);
+        OwnerOnly.createDirectories(folder);
         StreamLog stream = StreamLog.create(folder, origin.offset(), shared.segmentBytes(), shared.space());
         SnapshotFile snapshot = withSnapshot ? SnapshotFile.create(folder.resolve(SNAPSHOT), shared.space()) : null;
         SpoolRecord record = SpoolRecord.initial(origin, withSnapshot ? SpoolRecord.ARRIVING : SpoolRecord.NONE);
@@ -165,7 +168,13 @@ public final class Generation {
 
     /** Takes bytes of the stream; see {@link StreamLog#append}. */
     public void append(ByteBuf bytes) throws IOException {
-        stream.append(bytes);
+        try {
+            stream.append(bytes);
+        } catch (IOException e) {
+            // Without new bytes there may be no further release, so give up what was kept as a precaution.
+            stream.release(releasedOffset);
+            throw e;
+        }
     }
 
     /**
@@ -213,12 +222,14 @@ public final class Generation {
     }
 
     /**
-     * Deletes the stream files before an offset that the target has applied. While the spool has room, one more segment is kept, in case a
-     * target server restarts without its last writes.
+     * Deletes the stream files before an offset that the target has applied. While the spool has room, it keeps the stream since the
+     * previous call, and at least one segment, in case the target fails over or restarts without its last writes.
      */
     public void release(long offset) throws IOException {
         arrivals.release(offset);
-        stream.release(shared.space().hasRoom() ? offset - shared.segmentBytes() : offset);
+        long keptFrom = Math.min(releasedOffset, offset - shared.segmentBytes());
+        releasedOffset = offset;
+        stream.release(shared.space().hasRoom() ? keptFrom : offset);
     }
 
     private void replace(SpoolRecord next) throws IOException {

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.spool;
 
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -58,7 +59,7 @@ public final class KeyList implements AutoCloseable {
         }
         try {
             if (file == null) {
-                file = FileChannel.open(
+                file = OwnerOnly.open(
                         path,
                         StandardOpenOption.CREATE,
                         StandardOpenOption.READ,

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.spool;
 
 import dev.lockstep.sync.internal.rdb.SnapshotBytes;
+import dev.lockstep.topology.internal.OwnerOnly;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -47,7 +48,7 @@ public final class SnapshotFile implements SnapshotBytes {
         return new SnapshotFile(
                 file,
                 space,
-                FileChannel.open(
+                OwnerOnly.open(
                         file,
                         StandardOpenOption.CREATE,
                         StandardOpenOption.TRUNCATE_EXISTING,

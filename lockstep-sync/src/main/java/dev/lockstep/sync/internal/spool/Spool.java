@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.spool;
 
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.internal.FolderLock;
+import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -71,7 +72,7 @@ public final class Spool implements AutoCloseable {
      */
     public static Spool open(Path folder, SpoolLimits limits) {
         try {
-            Files.createDirectories(folder);
+            OwnerOnly.createDirectories(folder);
             Path real = folder.toRealPath();
             Spool spool = new Spool(
                     real,
@@ -90,7 +91,8 @@ public final class Spool implements AutoCloseable {
             }
         } catch (IOException e) {
             throw new OperatorNeededException(
-                    "The spool folder " + folder + " cannot be used: " + e + ". Name another one, or repair this one.",
+                    "The spool folder " + folder + " cannot be used: " + e
+                            + ". Check its permissions and free space, or name another one.",
                     e);
         }
     }
@@ -145,6 +147,10 @@ public final class Spool implements AutoCloseable {
     /** Describes the damaged or unfinished data that was dropped when the spool was opened. */
     public List<String> recoveryWarnings() {
         return List.copyOf(recoveryWarnings);
+    }
+
+    public Path folder() {
+        return folder;
     }
 
     /** The generation to continue; null if there is none. */

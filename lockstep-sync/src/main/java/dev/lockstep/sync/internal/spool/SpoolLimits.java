@@ -8,7 +8,7 @@ package dev.lockstep.sync.internal.spool;
  */
 public record SpoolLimits(long maxBytes, int segmentBytes) {
 
-    private static final int SEGMENT_BYTES = 64 << 20;
+    private static final int SEGMENT_BYTES = 4 << 20;
 
     public SpoolLimits {
         if (maxBytes < 1 || segmentBytes < 1) {
@@ -17,7 +17,7 @@ public record SpoolLimits(long maxBytes, int segmentBytes) {
         }
     }
 
-    /** Files of 64 MB, or smaller ones so that there are about eight. */
+    /** Files of 4 MB, or smaller ones so that there are about eight. */
     public static SpoolLimits of(long maxBytes) {
         return new SpoolLimits(maxBytes, (int) Math.max(1 << 20, Math.min(SEGMENT_BYTES, maxBytes / 8)));
     }

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.spool;
 
+import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -99,7 +100,7 @@ public record SpoolRecord(StreamStart origin, long snapshotBytes, String id, Lis
         String sum = checksum(text.toString());
         text.append("crc32c ").append(sum).append('\n');
         Path draft = folder.resolve(FILE + ".tmp");
-        try (FileChannel channel = FileChannel.open(
+        try (FileChannel channel = OwnerOnly.open(
                 draft, StandardOpenOption.CREATE, StandardOpenOption.TRUNCATE_EXISTING, StandardOpenOption.WRITE)) {
             ByteBuffer bytes = ByteBuffer.wrap(text.toString().getBytes(StandardCharsets.US_ASCII));
             while (bytes.hasRemaining()) {
@@ -108,8 +109,10 @@ public record SpoolRecord(StreamStart origin, long snapshotBytes, String id, Lis
             channel.force(true);
         }
         Files.move(draft, folder.resolve(FILE), StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-        try (FileChannel directory = FileChannel.open(folder, StandardOpenOption.READ)) {
-            directory.force(true); // makes the rename durable
+        if (OwnerOnly.isPosix(folder)) { // Windows cannot open a folder
+            try (FileChannel directory = FileChannel.open(folder, StandardOpenOption.READ)) {
+                directory.force(true); // makes the rename durable
+            }
         }
     }
 

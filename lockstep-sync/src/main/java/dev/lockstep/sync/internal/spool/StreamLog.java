@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.spool;
 
 import dev.lockstep.sync.internal.command.StreamBytes;
+import dev.lockstep.topology.internal.OwnerOnly;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -56,7 +57,7 @@ final class StreamLog implements StreamBytes {
     static StreamLog create(Path folder, long offset, int segmentBytes, SpoolSpace space) throws IOException {
         StreamLog log = new StreamLog(folder, segmentBytes, space);
         log.segments.add(new StreamSegment(folder, offset));
-        Files.createFile(log.last().file);
+        OwnerOnly.createFile(log.last().file);
         log.start = offset;
         log.end = offset;
         return log;
@@ -160,7 +161,7 @@ final class StreamLog implements StreamBytes {
         }
         last.close();
         StreamSegment next = new StreamSegment(folder, offset);
-        Files.createFile(next.file);
+        OwnerOnly.createFile(next.file);
         synchronized (this) {
             segments.add(next);
         }

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.spool;
 
+import dev.lockstep.topology.internal.OwnerOnly;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -117,7 +118,7 @@ final class StreamSegment {
     void append(ByteBuf bytes, int index, int length, long offset) throws IOException {
         FileChannel channel = writeChannel;
         if (channel == null) {
-            channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+            channel = OwnerOnly.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
             writeChannel = channel;
             isAtEnd = false;
         }

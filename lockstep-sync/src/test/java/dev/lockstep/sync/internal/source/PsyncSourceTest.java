@@ -262,7 +262,8 @@ class PsyncSourceTest {
             Path aside = folder.resolve("aside");
             Files.move(generation, aside); // no file can be made there any more
             received.awaitTold("waiting", 1);
-            assertThat(received.told).anyMatch(told -> told.contains("the spool cannot be written"));
+            assertThat(received.told)
+                    .anyMatch(told -> told.matches(".*the spool cannot be written.*Its folder /.*Free space.*"));
             long end = received.current().endOffset();
             Files.move(aside, generation);
             Received.until("it goes on", () -> received.current().endOffset() > end);

@@ -11,8 +11,10 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -283,5 +285,49 @@ class SpoolTest {
         assertThatThrownBy(() -> Spool.open(file, LIMITS))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining(file.toString());
+    }
+
+    @Test
+    void onlyItsOwnerCanReadIt() throws IOException {
+        Path created = folder.resolve("spool");
+        try (Spool spool = Spool.open(created.resolve("shard"), LIMITS)) {
+            Generation generation = copy(spool, OLD, "REDIS0011");
+            append(generation, "x".repeat(1000));
+            append(generation, "in the next segment");
+        }
+        try (Stream<Path> all = Files.walk(created)) {
+            assertThat(all)
+                    .hasSizeGreaterThan(2)
+                    .allSatisfy(path -> assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
+                            .as("%s", path)
+                            .endsWith("------"));
+        }
+    }
+
+    @Test
+    void whatIsAppliedIsFreedByTheSecondRelease() throws IOException {
+        try (Spool spool = Spool.open(folder, SpoolLimits.of(8L << 30))) {
+            Generation generation = spool.beginStream(new StreamStart(OLD, 0, 0));
+            generation.append(Unpooled.wrappedBuffer(new byte[30 << 20]));
+
+            generation.release(generation.endOffset());
+            assertThat(generation.contains(OLD, 0))
+                    .as("a failover of the target may lose its last record")
+                    .isTrue();
+            generation.release(generation.endOffset());
+            assertThat(spool.usedBytes()).isLessThan(9 << 20);
+        }
+    }
+
+    @Test
+    void aFailedWriteFreesAllThatIsApplied() throws IOException {
+        try (Spool spool = Spool.open(folder, LIMITS)) {
+            Generation generation = spool.beginStream(new StreamStart(OLD, 0, 0));
+            append(generation, "x".repeat(60_000));
+            generation.release(60_000);
+
+            assertThatThrownBy(() -> append(generation, "y".repeat(60_000))).isInstanceOf(SpoolFullException.class);
+            assertThat(spool.usedBytes()).isZero();
+        }
     }
 }

@@ -5,6 +5,7 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
@@ -21,7 +22,7 @@ public final class AtomicJsonFile {
     /** Writes the JSON as a stream, since that of a large cluster has megabytes. */
     public static void replace(Path file, Object content) throws IOException {
         Path temporary = Path.of(file + ".part");
-        try (FileChannel out = FileChannel.open(temporary, CREATE, WRITE, TRUNCATE_EXISTING)) {
+        try (FileChannel out = OwnerOnly.open(temporary, CREATE, WRITE, TRUNCATE_EXISTING)) {
             Json.MAPPER
                     .writer()
                     .without(StreamWriteFeature.AUTO_CLOSE_TARGET)

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 
 import dev.lockstep.topology.internal.FolderLock;
+import dev.lockstep.topology.internal.OwnerOnly;
 import dev.lockstep.watch.internal.history.History;
 import dev.lockstep.watch.internal.io.AtomicJsonFile;
 import dev.lockstep.watch.internal.io.Json;
@@ -110,7 +111,7 @@ public final class HistoryStore implements AutoCloseable {
     public HistoryStore(Path folder) {
         this.folder = folder;
         try {
-            Path file = Files.createDirectories(folder).toRealPath().resolve("lock");
+            Path file = OwnerOnly.createDirectories(folder).toRealPath().resolve("lock");
             lock = FolderLock.acquire(file, pid -> new IOException("another watch uses it"));
         } catch (IOException e) {
             String reason = e.getClass() == IOException.class ? e.getMessage() : e.toString();

@@ -16,6 +16,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -212,6 +213,21 @@ class HistoryTest {
             return files.filter(file -> file.toString().endsWith(".json"))
                     .findFirst()
                     .orElseThrow();
+        }
+    }
+
+    @Test
+    void onlyItsOwnerCanReadIt() throws IOException {
+        Path created = folder.resolve("history");
+        try (HistoryStore store = new HistoryStore(created)) {
+            store.save("shop", Stored.EMPTY);
+        }
+        try (Stream<Path> all = Files.walk(created)) {
+            assertThat(all)
+                    .hasSizeGreaterThan(2)
+                    .allSatisfy(path -> assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
+                            .as("%s", path)
+                            .endsWith("------"));
         }
     }
 }
