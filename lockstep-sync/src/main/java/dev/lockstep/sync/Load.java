@@ -131,6 +131,14 @@ public final class Load {
         return new Load(source, target, options, loadOptions.ignoringMemory(ignore), listener);
     }
 
+    /**
+     * Refuses, before it changes anything, data that may not fit into the target's {@code maxmemory}, and a target that hides that limit.
+     * If not set, these cause a warning, and only data that cannot fit is refused. {@link #ignoreTargetMemory} overrides it.
+     */
+    public Load requireFit(boolean require) {
+        return new Load(source, target, options, loadOptions.requiringFit(require), listener);
+    }
+
     public Load listener(LoadListener newListener) {
         return new Load(source, target, options, loadOptions, newListener);
     }

@@ -3,6 +3,7 @@ package dev.lockstep.sync;
 import static dev.lockstep.sync.ServerFolders.load;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -28,6 +29,7 @@ import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A load into a server with a {@code maxmemory}: what fits is loaded, and what does not fit harms nobody. */
 @Tag("long")
@@ -103,6 +105,49 @@ class LoadMemoryIT {
         assertThat(info("evicted_keys")).isZero();
         assertThat((List<?>) server.command("KEYS", "lockstep:*")).isEmpty();
         server.command("DEL", "application");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void theGrowthOfTheBacklogCounts(boolean fromSnapshot) throws Exception {
+        assumeTrue(Releases.knows(target, "PEXPIRETIME"), "before Redis 7.0 a backlog has its full size at once");
+        Load ofCommands = loadOf(Existing.WIPE, repeated(10_000, "SET page:# $"));
+        ofCommands.run();
+        Load load = fromSnapshot ? loadOfSnapshot(Existing.WIPE) : ofCommands;
+        server.command("FLUSHALL");
+        server.command("CONFIG", "SET", "repl-backlog-size", "100mb", "repl-diskless-sync-delay", "0");
+        try (LocalDeployment replica = LocalRedis.standalone().start()) {
+            replica.primary().command("REPLICAOF", "127.0.0.1", "" + server.port());
+            Awaitility.await()
+                    .atMost(RunningBackup.BOUND)
+                    .until(() -> String.valueOf(server.command("INFO")).contains("state=online"));
+            server.command("SET", "old", "1");
+
+            limit(18 << 20);
+            assertThatThrownBy(load::run).hasMessageContainingAll("needs at least", "repl-backlog-size");
+            assertThat(server.command("GET", "old")).isEqualTo("1");
+
+            limit(32 << 20);
+            assertThat(load.run().warnings()).noneMatch(warning -> warning.contains("may need"));
+            assertThat(Copies.count(target, "page:")).isEqualTo(10_000);
+        }
+    }
+
+    @Test
+    void aDoubtIsARefusalOnRequest() throws Exception {
+        Load load = loadOf(Existing.WIPE, repeated(10_000, "SET page:# $"));
+        load.run();
+        limit(used());
+        server.command("FLUSHALL");
+        server.command("SET", "old", "1");
+
+        assertThat(load.check().warnings()).anyMatch(warning -> warning.contains("may need"));
+        assertThatThrownBy(load.requireFit(true)::run).hasMessageContainingAll("may need", "--require-fit");
+        assertThat(server.command("GET", "old")).isEqualTo("1");
+
+        limit(32 << 20);
+        load.requireFit(true).run();
+        assertThat(Copies.count(target, "page:")).isEqualTo(10_000);
     }
 
     @Test

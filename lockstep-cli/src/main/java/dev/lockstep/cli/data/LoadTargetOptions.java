@@ -24,6 +24,12 @@ final class LoadTargetOptions {
     private boolean ignoreTargetMemory;
 
     @Option(
+            names = "--require-fit",
+            description = "Refuse files that may not fit into the target's maxmemory. Default: warn, and load them.",
+            order = 13)
+    private boolean requireFit;
+
+    @Option(
             names = "--kept-keys",
             paramLabel = "FILE",
             description =
@@ -40,6 +46,9 @@ final class LoadTargetOptions {
             LoadProgress progress,
             CommonOptions common)
             throws InterruptedException {
+        if (requireFit && ignoreTargetMemory) {
+            throw common.usageError("--require-fit cannot go with --ignore-target-memory. Choose one of them");
+        }
         Path path = keptKeysFile;
         if (path != null && !keepExisting) {
             throw common.usageError(
@@ -51,6 +60,7 @@ final class LoadTargetOptions {
             }
             Load configured = load.allowEviction(allowEviction)
                     .ignoreTargetMemory(ignoreTargetMemory)
+                    .requireFit(requireFit)
                     .listener(progress);
             return LoadFacts.of(dryRun ? configured.check() : configured.run(), target, dryRun, progress);
         }

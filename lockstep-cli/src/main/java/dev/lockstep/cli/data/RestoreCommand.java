@@ -60,6 +60,7 @@ public final class RestoreCommand implements Callable<Integer> {
             "--salvage",
             "--allow-eviction",
             "--ignore-target-memory",
+            "--require-fit",
             "--kept-keys",
             "--dry-run");
 

@@ -290,7 +290,7 @@ public final class SyncCommand implements Callable<Integer> {
             return load(output);
         }
         common.rejectOptions(
-                List.of("--salvage", "--allow-eviction", "--ignore-target-memory", "--kept-keys"),
+                List.of("--salvage", "--allow-eviction", "--ignore-target-memory", "--require-fit", "--kept-keys"),
                 "a deployment; it is for --from file:PATH");
         if (existing == Existing.KEEP) {
             throw common.usageError("--existing keep is for --from file:PATH and for restore: a copy that follows"

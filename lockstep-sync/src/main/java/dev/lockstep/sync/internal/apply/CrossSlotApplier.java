@@ -57,7 +57,7 @@ public final class CrossSlotApplier {
         void commit(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException;
 
         /** Queues the current part, ahead of everything later in its slot. */
-        void enqueue(int slot, List<TargetCommand> commands);
+        void enqueue(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException;
     }
 
     private static final int ALL_DATABASES = -1;

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.apply;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.RespBuffer;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.rdb.RdbString;
 import dev.lockstep.sync.internal.server.Reply;
@@ -29,6 +30,10 @@ final class SnapshotBatch implements Consumer<Reply> {
     private static final int MAX_MSET_PAIRS = 64;
 
     private static final byte[] MSET = ascii("$4\r\nMSET\r\n");
+    private static final byte[] UNLINK = ascii("$6\r\nUNLINK\r\n");
+    private static final byte[] MULTI = ascii("*1\r\n$5\r\nMULTI\r\n");
+    private static final byte[] EXEC = ascii("*1\r\n$4\r\nEXEC\r\n");
+
     private static final Pattern MISSING_KEY_ERROR =
             Pattern.compile("no such key|^NOGROUP|index out of range|requires the key to exist");
 
@@ -37,6 +42,7 @@ final class SnapshotBatch implements Consumer<Reply> {
     private final boolean ignoresMissingKeys;
     private long[] positions = new long[64];
     private int commandCount;
+    private int sentCount;
     private @Nullable ByteBuf buffer;
 
     /** Complete commands, staged on the heap. The batch's bytes are, in order: {@link #buffer}, these commands, and {@link #msetArgs}. */
@@ -44,6 +50,9 @@ final class SnapshotBatch implements Consumer<Reply> {
 
     /** The arguments of the unfinished MSET, which comes last. */
     private final RespBuffer msetArgs = new RespBuffer();
+
+    /** The keys that the next write unlinks first, in one transaction; null if writes just overwrite them. */
+    private final @Nullable RespBuffer unlinkArgs;
 
     private int msetPairs;
     private int msetSlot;
@@ -59,7 +68,9 @@ final class SnapshotBatch implements Consumer<Reply> {
      * @param startPosition the snapshot position of the first key
      * @param capacityBytes the initial size of the buffer
      */
-    SnapshotBatch(TargetNode node, long startPosition, int capacityBytes, boolean ignoresMissingKeys) {
+    SnapshotBatch(
+            TargetNode node, long startPosition, int capacityBytes, boolean ignoresMissingKeys, boolean unlinksFirst) {
+        this.unlinkArgs = unlinksFirst ? new RespBuffer() : null;
         this.ignoresMissingKeys = ignoresMissingKeys;
         this.node = node;
 
@@ -71,9 +82,15 @@ final class SnapshotBatch implements Consumer<Reply> {
         return startPosition;
     }
 
-    /** How many replies there will be. */
-    int commandCount() {
-        return commandCount;
+    /** Sends what is written of a last command that is streamed. The commands before it are answered meanwhile. */
+    void sendHead() throws RetryLaterException, InterruptedException {
+        sentCount = commandCount - 1;
+        node.send(takeBuffer(), sentCount, this);
+    }
+
+    /** How many replies the unsent bytes will cause. */
+    int unsentCount() {
+        return commandCount - sentCount;
     }
 
     int sizeBytes() {
@@ -130,6 +147,9 @@ final class SnapshotBatch implements Consumer<Reply> {
             msetPosition = position;
             msetSlot = slot;
         }
+        if (unlinkArgs != null) {
+            unlinkArgs.writeBulk(key.data(), key.from(), key.length());
+        }
         msetArgs.writeBulk(key.data(), key.from(), key.length());
         msetArgs.writeBulk(value.data(), value.from(), value.length());
         if (++msetPairs == MAX_MSET_PAIRS || msetArgs.length() >= RespBuffer.DIRECT_WRITE_BYTES) {
@@ -139,12 +159,41 @@ final class SnapshotBatch implements Consumer<Reply> {
 
     private void finishMset() {
         if (msetPairs > 0) {
+            writeUnlink(msetPosition, msetPairs);
             recordPosition(msetPosition);
             smallCommands.writeHeader('*', 1 + 2L * msetPairs);
             smallCommands.writeBytes(MSET);
             smallCommands.drainFrom(msetArgs);
+            endOverwrite(msetPosition);
             msetPairs = 0;
             drainSmallCommandsIfFull();
+        }
+    }
+
+    /** Precedes the command that overwrites a key. {@link #endOverwrite} follows it. */
+    void beginOverwrite(long position, RdbString key) {
+        if (unlinkArgs != null) {
+            finishMset();
+            unlinkArgs.writeBulk(key.data(), key.from(), key.length());
+            writeUnlink(position, 1);
+        }
+    }
+
+    private void writeUnlink(long position, int keys) {
+        if (unlinkArgs != null) {
+            recordPosition(position);
+            smallCommands.writeBytes(MULTI);
+            recordPosition(position);
+            smallCommands.writeHeader('*', 1L + keys);
+            smallCommands.writeBytes(UNLINK);
+            smallCommands.drainFrom(unlinkArgs);
+        }
+    }
+
+    void endOverwrite(long position) {
+        if (unlinkArgs != null) {
+            recordPosition(position);
+            smallCommands.writeBytes(EXEC);
         }
     }
 
@@ -177,7 +226,9 @@ final class SnapshotBatch implements Consumer<Reply> {
 
     @Override
     public void accept(Reply reply) {
-        if (reply instanceof Reply.Failure failure
+        // The write is the last command of its transaction.
+        Reply result = unlinkArgs != null && reply instanceof Reply.Many ? reply.element(1) : reply;
+        if (result instanceof Reply.Failure failure
                 && !(ignoresMissingKeys
                         && MISSING_KEY_ERROR.matcher(failure.text()).find())) {
             Consumer<Reply.Failure> errorHandler = errorHandlers.get(replyCount);

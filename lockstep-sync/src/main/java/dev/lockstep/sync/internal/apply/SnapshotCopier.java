@@ -33,6 +33,8 @@ import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.IntFunction;
+import java.util.function.LongConsumer;
 import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -46,6 +48,7 @@ public final class SnapshotCopier {
      * been applied. */
 
     static final int KEYS_PER_PROGRESS_REPORT = 1 << 12;
+    private static final int BYTES_PER_PROGRESS_REPORT = 1 << 20;
 
     /** Observes the keys and the progress of the copy. */
     public interface Callbacks {
@@ -67,6 +70,13 @@ public final class SnapshotCopier {
         default boolean shouldSendLibrary() {
             return true;
         }
+
+        /** Reports that a large value, which begins near {@code start}, has been read up to a position. None of it is sent yet. */
+        default void onValueRead(long start, long position) {}
+
+        /** Reports how much of the large value between two positions has been sent, under the rule of {@link ValueProgress}. */
+        default void onValueSent(long start, long end, double fraction)
+                throws RetryLaterException, InterruptedException {}
 
         /** Reports that the target has acknowledged everything before this snapshot position. */
         void onAcknowledged(long position) throws RetryLaterException, InterruptedException;
@@ -104,14 +114,20 @@ public final class SnapshotCopier {
     private @Nullable WriteAdmission admission;
 
     private boolean wroteProvisionalFieldTimes;
-    private Lock largeValueLock = new ReentrantLock();
+    private IntFunction<Lock> largeValueLocks = slot -> new ReentrantLock();
+    private boolean unlinksFirst;
+    private ValueProgress valueProgress = ValueProgress.NONE;
+    private LongConsumer readObserver = position -> {};
+
+    /** Where the item begins whose end the cursor is looking for; {@code Long.MAX_VALUE} once it is found. */
+    private long scanStart;
 
     /**
      * @param targetFormat the target's own RDB format
      * @param databaseCount the number of databases in the target
      * @param selection the keys to copy, and their names in the target. Other keys are skipped
      * @param allowedLosses the parts of values, such as hash field expiry times, that may be dropped if the target does not support them
-     * @param lossWarnings receives a warning for each part that is dropped
+     * @param lossWarnings receives a warning for each part that is dropped, and for a value that blocks the target
      */
     public SnapshotCopier(
             SnapshotBytes snapshot,
@@ -123,13 +139,13 @@ public final class SnapshotCopier {
             Consumer<String> lossWarnings) {
         this.allowedLosses = allowedLosses;
         this.lossWarnings = lossWarnings;
-        this.largeValues = new LargeValueWriter(routing, selection);
+        this.largeValues = new LargeValueWriter(routing, selection, slot -> largeValueLocks.apply(slot), lossWarnings);
         this.selection = selection;
         this.databaseCount = databaseCount;
         this.routing = routing;
         this.targetFormat = targetFormat;
         this.encodingOf = type -> RestoreEncoding.of(type, targetFormat);
-        this.splitter = new RdbSplitter(snapshot);
+        this.splitter = new RdbSplitter(snapshot.observed(position -> readObserver.accept(position)));
     }
 
     /**
@@ -144,9 +160,14 @@ public final class SnapshotCopier {
         provisionalFieldTimes = forFields;
     }
 
-    /** Sets the lock that concurrent copiers share, since each slot has only one temporary key for building large values. */
-    public void setLargeValueLock(Lock shared) {
-        largeValueLock = shared;
+    /** Sets the locks that concurrent copiers share, since each source slot has only one temporary key for building large values. */
+    public void setLargeValueLocks(IntFunction<Lock> shared) {
+        largeValueLocks = shared;
+    }
+
+    /** Call it if the target may hold keys of the snapshot, so that their old values are freed in the background. */
+    public void expectExistingKeys() throws RetryLaterException, InterruptedException {
+        unlinksFirst = largeValues.optionalCommands().unlinksBeforeOverwrite();
     }
 
     public void setAdmission(WriteAdmission newAdmission) {
@@ -186,8 +207,16 @@ public final class SnapshotCopier {
      */
     public void run(long resumePosition, Callbacks callbacks)
             throws IOException, InterruptedException, RetryLaterException {
+        valueProgress =
+                fraction -> callbacks.onValueSent(splitter.value().startPosition(), splitter.position(), fraction);
+        readObserver = position -> {
+            if (position - scanStart > BYTES_PER_PROGRESS_REPORT) {
+                callbacks.onValueRead(scanStart, position);
+            }
+        };
+        long reportedPosition = 0;
         try {
-            for (RdbSplitter.Item item = splitter.next(); item != RdbSplitter.Item.END; item = splitter.next()) {
+            for (RdbSplitter.Item item = nextItem(); item != RdbSplitter.Item.END; item = nextItem()) {
                 boolean isKey = item == RdbSplitter.Item.KEY;
                 boolean accepted = !isKey || isSelected();
                 if (isKey && accepted) {
@@ -212,7 +241,9 @@ public final class SnapshotCopier {
                         sendFunctions();
                     }
                 }
-                if (++keysRead % KEYS_PER_PROGRESS_REPORT == 0) {
+                if (++keysRead % KEYS_PER_PROGRESS_REPORT == 0
+                        || splitter.position() - reportedPosition > BYTES_PER_PROGRESS_REPORT) {
+                    reportedPosition = splitter.position();
                     callbacks.onAcknowledged(Math.max(resumePosition, acknowledgedPosition()));
                 }
             }
@@ -222,6 +253,13 @@ public final class SnapshotCopier {
         } finally {
             writers.values().forEach(SnapshotWriter::discard);
         }
+    }
+
+    private RdbSplitter.Item nextItem() throws IOException, InterruptedException {
+        scanStart = splitter.position();
+        RdbSplitter.Item item = splitter.next();
+        scanStart = Long.MAX_VALUE;
+        return item;
     }
 
     private boolean isSelected() {
@@ -265,8 +303,14 @@ public final class SnapshotCopier {
                         key.length(),
                         SnapshotInspector.convert(splitter, targetFormat, allowedLosses),
                         () -> writer.flushAndAwait(value.startPosition()));
+        // A dry run checks the RESTORE, to which the pieces fall back.
+        boolean isSlow = sink == null
+                && value.mayBeSlowToRestore()
+                && SnapshotInspector.convert(splitter, targetFormat, allowedLosses)
+                        .isSplittable();
         // Fast path: the target accepts the snapshot's bytes unchanged, in one command.
         if (provisional == null
+                && !isSlow
                 && mayWriteWhole
                 && value.isRestorableAsIs(encoding)
                 && (largeValues.fitsInOnePayload(writer.primary(), value.payloadLength())
@@ -304,26 +348,27 @@ public final class SnapshotCopier {
             } else {
                 largeValues.dryRun(database, name, converted, sink);
             }
-        } else if (fitsInOnePayload) {
-            writer.writeConvertedKey(database, value.startPosition(), key, converted, expireAtMillis);
-        } else {
+            return;
+        }
+        if (isSlow || !fitsInOnePayload) {
             // The large value writer uses two connections directly: that of the key's node, and that of the owner of
             // slot 0, where it registers its temporary key. Flushing completes their batches and selects database 0.
             writer(routing.nodeOf(0)).flushAndAwait(value.startPosition());
             writer.flushAndAwait(value.startPosition());
-            largeValueLock.lockInterruptibly();
-            try {
-                largeValues.put(database, SnapshotInspector.copyBytes(key), converted, expireAtMillis);
-            } finally {
-                largeValueLock.unlock();
+            DatabaseKey name = DatabaseKey.of(database, SnapshotInspector.copyBytes(key));
+            if (largeValues.put(
+                    new LargeValueWriter.Write(name, converted, expireAtMillis, fitsInOnePayload), valueProgress)) {
+                return;
             }
         }
+        writer.writeConvertedKey(database, value.startPosition(), key, converted, expireAtMillis);
     }
 
     private SnapshotWriter writer(TargetNode primary) {
         SnapshotWriter writer = lastWriter;
         if (writer == null || writer.primary() != primary) {
-            writer = writers.computeIfAbsent(primary, SnapshotWriter::new);
+            writer = writers.computeIfAbsent(
+                    primary, node -> new SnapshotWriter(node, false, unlinksFirst, valueProgress));
             lastWriter = writer;
         }
         return writer;

@@ -31,7 +31,7 @@ public final class SnapshotWriter {
 
     private static final int MAX_BATCH_BYTES = 256 << 10;
     private static final int CHUNK_BYTES = 256 << 10;
-    static final int MAX_MSET_VALUE_BYTES = 16 << 10;
+    public static final int MAX_MSET_VALUE_BYTES = 16 << 10;
 
     private static final byte[] RESTORE = ascii("RESTORE");
     private static final byte[] REPLACE = ascii("REPLACE");
@@ -43,17 +43,22 @@ public final class SnapshotWriter {
 
     private final TargetNode primary;
     private final boolean ignoresMissingKeys;
+    private final boolean unlinksFirst;
+    private final ValueProgress progress;
     private final ArrayDeque<SnapshotBatch> inFlight = new ArrayDeque<>();
     private @Nullable SnapshotBatch openBatch;
     private int selectedDatabase;
     private int flushThresholdBytes;
 
-    public SnapshotWriter(TargetNode primary) {
-        this(primary, false);
-    }
-
     /** @param ignoresMissingKeys whether errors caused by a missing key are ignored */
     public SnapshotWriter(TargetNode primary, boolean ignoresMissingKeys) {
+        this(primary, ignoresMissingKeys, false, ValueProgress.NONE);
+    }
+
+    /** @param unlinksFirst whether a key's old value is unlinked in one transaction with the write of the new one */
+    SnapshotWriter(TargetNode primary, boolean ignoresMissingKeys, boolean unlinksFirst, ValueProgress progress) {
+        this.unlinksFirst = unlinksFirst;
+        this.progress = progress;
         this.ignoresMissingKeys = ignoresMissingKeys;
         this.primary = primary;
     }
@@ -78,11 +83,14 @@ public final class SnapshotWriter {
         if (plain != null) {
             currentBatch(value.startPosition()).addString(value.startPosition(), slot, key, plain);
         } else if (value.isInMemory() && value.payloadLength() < RespBuffer.DIRECT_WRITE_BYTES) {
-            RespBuffer out = currentBatch(value.startPosition()).beginSmallCommand(value.startPosition());
+            SnapshotBatch batch = currentBatch(value.startPosition());
+            batch.beginOverwrite(value.startPosition(), key);
+            RespBuffer out = batch.beginSmallCommand(value.startPosition());
             writeRestoreHead(out, key, expireAtMillis, value.payloadLength());
             int payloadOffset = out.claim((int) value.payloadLength());
             value.writePayload(out.array(), payloadOffset, encoding);
             out.writeBytes(restoreTail(expireAtMillis));
+            batch.endOverwrite(value.startPosition());
         } else {
             writeRestore(key, value, encoding, expireAtMillis);
         }
@@ -104,16 +112,23 @@ public final class SnapshotWriter {
         }
         SnapshotBatch batch = currentBatch(position);
         batch.trackIfLarge(database, key, value.length());
+        batch.beginOverwrite(position, key);
         ByteBuf out = writeRestoreHead(batch.beginCommand(position), key, expireAtMillis, value.length());
         if (small) {
             value.writeTo((data, length) -> out.writeBytes(data, 0, length));
             writeRestoreTail(out, expireAtMillis);
+            batch.endOverwrite(position);
             flushIfFull();
         } else {
-            primary.send(batch.takeBuffer(), 0, ignored -> {});
-            value.writeTo((data, length) ->
-                    primary.send(primary.link().buffer(length).writeBytes(data, 0, length), 0, ignored -> {}));
+            batch.sendHead();
+            long[] sentBytes = {0};
+            value.writeTo((data, length) -> {
+                primary.send(primary.link().buffer(length).writeBytes(data, 0, length), 0, ignored -> {});
+                sentBytes[0] += length;
+                progress.onSent((double) sentBytes[0] / value.length());
+            });
             writeRestoreTail(batch.newTailBuffer(RESTORE_TAIL_WITH_TIME.length), expireAtMillis);
+            batch.endOverwrite(position);
             flush();
         }
     }
@@ -136,7 +151,7 @@ public final class SnapshotWriter {
     }
 
     /** Adds a command to the open batch, without applying the rate limit or sending the batch. */
-    public void bufferCommand(long position, int database, RespCommand command) {
+    private void bufferCommand(long position, int database, RespCommand command) {
         select(position, database);
         command.writeTo(currentBatch(position).beginCommand(position));
     }
@@ -179,16 +194,18 @@ public final class SnapshotWriter {
         }
         SnapshotBatch batch = currentBatch(value.startPosition());
         batch.trackIfLarge(selectedDatabase, key, value.payloadLength());
+        batch.beginOverwrite(value.startPosition(), key);
         ByteBuf out =
                 writeRestoreHead(batch.beginCommand(value.startPosition()), key, expireAtMillis, value.payloadLength());
         if (isInMemory) {
             value.writePayload(out, encoding);
         } else {
-            primary.send(batch.takeBuffer(), 0, ignored -> {});
+            batch.sendHead();
             streamPayload(value.payload(encoding));
             out = batch.newTailBuffer(RESTORE_TAIL_WITH_TIME.length);
         }
         writeRestoreTail(out, expireAtMillis);
+        batch.endOverwrite(value.startPosition());
         if (!isInMemory) {
             flush(); // other commands may use this connection as soon as the next key has been read
         }
@@ -208,6 +225,7 @@ public final class SnapshotWriter {
                 }
             }
             primary.send(chunk, 0, ignored -> {});
+            progress.onSent(payload.writtenFraction());
         }
     }
 
@@ -229,7 +247,7 @@ public final class SnapshotWriter {
             // Several batches fit into the node's in-flight budget, so the target need not wait for the next one.
             flushThresholdBytes = Math.min(MAX_BATCH_BYTES, primary.maxInFlightBytes() / 4);
             batch = new SnapshotBatch(
-                    primary, position, flushThresholdBytes + flushThresholdBytes / 4, ignoresMissingKeys);
+                    primary, position, flushThresholdBytes + flushThresholdBytes / 4, ignoresMissingKeys, unlinksFirst);
             openBatch = batch;
         }
         return batch;
@@ -250,7 +268,7 @@ public final class SnapshotWriter {
             batch.discard();
             removeCompletedBatches();
             inFlight.add(batch);
-            primary.send(part, batch.commandCount(), batch);
+            primary.send(part, batch.unsentCount(), batch);
         }
     }
 

@@ -13,13 +13,19 @@ import dev.lockstep.sync.internal.sink.LargeKeyFailures;
 import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.topology.internal.KeySlot;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -41,17 +47,39 @@ public final class ValueWriter {
     @SuppressWarnings("ArrayRecordComponent") // nobody compares values
     public record Value(DatabaseKey key, byte @Nullable [] payload, long expireAtMillis) {}
 
-    private record Write(DatabaseKey key, TargetNode primary, RespCommand command) {}
+    private record Write(DatabaseKey key, TargetNode primary, RespCommand command, boolean unlinksFirst) {
+
+        List<RespCommand> commands() {
+            return unlinksFirst
+                    ? List.of(
+                            RespCommand.of("MULTI"),
+                            RespCommand.of(ascii("UNLINK"), key.bytes()),
+                            command,
+                            RespCommand.of("EXEC"))
+                    : List.of(command);
+        }
+    }
 
     private final TargetNodes target;
     private final CopyContext context;
     /** Builds values that are too large for one RESTORE under a temporary key, with several commands. */
     private final LargeValueWriter largeValues;
 
+    /** The keys to which this writer has last given a large value. */
+    private final Set<DatabaseKey> largeKeys = new HashSet<>();
+
+    private boolean knowsAllLargeKeys;
+
     public ValueWriter(TargetNodes target, CopyContext context) {
         this.target = target;
         this.context = context;
-        this.largeValues = new LargeValueWriter(target, context.selection());
+        this.largeValues =
+                new LargeValueWriter(target, context.selection(), context::largeValueLock, context.warnings());
+    }
+
+    /** Declares that the target has only values of this writer. Until then any key may hold a large value, and is unlinked before a write. */
+    public void assumeOnlyOwnValues() {
+        knowsAllLargeKeys = true;
     }
 
     /** Removes the parts of large values that an earlier attempt has left in these slots of the source. */
@@ -61,15 +89,28 @@ public final class ValueWriter {
 
     /** Writes or deletes the keys, and waits for all replies, so that a later write of the same key cannot overtake these writes. */
     public void put(List<Value> values) throws RetryLaterException, InterruptedException {
+        put(values, index -> ValueProgress.NONE);
+    }
+
+    /** @param progress gives the receiver for the progress of the large value at an index */
+    public void put(List<Value> values, IntFunction<ValueProgress> progress)
+            throws RetryLaterException, InterruptedException {
         Map<Integer, List<Write>> byDatabase = new TreeMap<>();
         long bytes = 0;
-        for (Value value : values) {
-            Write write =
-                    new Write(value.key(), target.nodeOf(KeySlot.of(value.key().bytes())), restoreOrUnlink(value));
-            if (largeValues.isTooLarge(write.primary(), write.command())) {
-                largeValues.put(value.key(), Objects.requireNonNull(value.payload()), value.expireAtMillis(), context);
+        for (int i = 0; i < values.size(); i++) {
+            Value value = values.get(i);
+            RespCommand command = restoreOrUnlink(value);
+            boolean mayReplaceLarge = (!largeKeys.isEmpty() && largeKeys.remove(value.key())) || !knowsAllLargeKeys;
+            if (tryPutInPieces(value, command, progress.apply(i))) {
                 continue;
             }
+            Write write = new Write(
+                    value.key(),
+                    target.nodeOf(KeySlot.of(value.key().bytes())),
+                    command,
+                    mayReplaceLarge
+                            && value.payload() != null
+                            && largeValues.optionalCommands().unlinksBeforeOverwrite());
             byDatabase
                     .computeIfAbsent(value.key().database(), ignored -> new ArrayList<>())
                     .add(write);
@@ -81,6 +122,20 @@ public final class ValueWriter {
             }
         }
         send(byDatabase);
+    }
+
+    private boolean tryPutInPieces(Value value, RespCommand command, ValueProgress progress)
+            throws RetryLaterException, InterruptedException {
+        LargeValueWriter.Write write = largeValues.insteadOf(value.key().database(), command, context.targetFormat());
+        if (write == null) {
+            return false;
+        }
+        largeKeys.add(write.key());
+        try {
+            return largeValues.put(write, progress);
+        } catch (IOException e) {
+            throw new UncheckedIOException("A payload in memory could not be read", e);
+        }
     }
 
     private void send(Map<Integer, List<Write>> byDatabase) throws RetryLaterException, InterruptedException {
@@ -109,20 +164,31 @@ public final class ValueWriter {
         }
         batches.forEach((primary, batch) -> pendingReplies.put(
                 primary,
-                primary.connection().sendAll(batch.stream().map(Write::command).toList())));
+                primary.connection()
+                        .sendAll(batch.stream()
+                                .<RespCommand>mapMulti(
+                                        (write, commands) -> write.commands().forEach(commands))
+                                .toList())));
         for (Map.Entry<TargetNode, List<Write>> batch : batches.entrySet()) {
             TargetNode primary = batch.getKey();
             List<Reply> replies = primary.connection().awaitAll(Objects.requireNonNull(pendingReplies.get(primary)));
             largeWriteCompletions.getOrDefault(primary, List.of()).forEach(Runnable::run);
-            for (int i = 0; i < replies.size(); i++) {
-                if (replies.get(i) instanceof Reply.Failure failure) {
-                    throw failure.toRetryOrThrow(
-                            primary.address() + " of the target refused the "
-                                    + batch.getValue().get(i).key() + ": " + failure.text()
-                                    + LargeValueWriter.errorHint(failure.text()),
-                            ". Remove the cause, or leave the key out with --exclude");
+            Iterator<Reply> remaining = replies.iterator();
+            for (Write write : batch.getValue()) {
+                for (int left = write.commands().size(); left > 0; left--) {
+                    requireSuccess(write, remaining.next());
                 }
             }
+        }
+    }
+
+    private static void requireSuccess(Write write, Reply reply) throws RetryLaterException {
+        // The RESTORE is the last command of its transaction.
+        if ((reply instanceof Reply.Many ? reply.element(1) : reply) instanceof Reply.Failure failure) {
+            throw failure.toRetryOrThrow(
+                    write.primary().address() + " of the target refused the " + write.key() + ": " + failure.text()
+                            + LargeValueWriter.errorHint(failure.text()),
+                    ". Remove the cause, or leave the key out with --exclude");
         }
     }
 

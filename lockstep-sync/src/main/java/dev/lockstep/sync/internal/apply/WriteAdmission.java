@@ -14,7 +14,13 @@ public interface WriteAdmission {
         void run() throws RetryLaterException, InterruptedException;
     }
 
-    /** The other methods may be skipped for a node for which this is false. */
+    /** Whether the target has room for values that are deleted but not yet freed. */
+    boolean allowsLazyFree();
+
+    /** Whether the target has room for what pieces add to its replication backlog, compared with compressed payloads. */
+    boolean allowsPieces();
+
+    /** The {@code admit} methods may be skipped for a node for which this is false. */
     boolean appliesTo(TargetNode primary);
 
     /** Returns false if the value must be written in parts, each of which is admitted by itself. */

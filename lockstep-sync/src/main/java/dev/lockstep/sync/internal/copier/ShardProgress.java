@@ -189,6 +189,13 @@ public final class ShardProgress {
         }
     }
 
+    /** Counts a part of such a value, ahead of the rest. */
+    public synchronized void onScannedPartSent(int bytes) {
+        if (phase != SyncProgress.Phase.LIVE) {
+            snapshotBytes += bytes;
+        }
+    }
+
     /** Called when a key-by-key copy makes progress, so that the next problem is reported even if it repeats the last one. */
     public synchronized void clearReportedProblem() {
         reportedProblem = "";

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.keywise;
 
+import dev.lockstep.sync.internal.apply.ValueProgress;
 import dev.lockstep.sync.internal.apply.ValueWriter;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
@@ -14,6 +15,7 @@ import dev.lockstep.sync.internal.source.ValueSizeLimit;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -276,6 +278,7 @@ final class KeyCopier {
     private List<DatabaseKey> writeChanged(List<Value> values, boolean areDirty, Outcome outcome)
             throws RetryLaterException, InterruptedException {
         List<ValueWriter.Value> toWrite = new ArrayList<>();
+        List<Value> originals = new ArrayList<>();
         List<DatabaseKey> differing = new ArrayList<>();
         long bytes = 0;
         for (Value value : values) {
@@ -284,6 +287,7 @@ final class KeyCopier {
                 differing.add(value.key());
             }
             if (differs && belongsInTarget(value)) {
+                originals.add(value);
                 toWrite.add(new ValueWriter.Value(
                         context.selection().toTargetKey(value.key()), value.payload(), value.expireAtMillis()));
             }
@@ -301,13 +305,27 @@ final class KeyCopier {
             // batch deletes keys.
             shared.abandonment().checkNotFlushed(toWrite.stream().anyMatch(value -> value.payload() == null));
         }
-        writer.put(toWrite);
+        IdentityHashMap<Value, Integer> countedBytes = new IdentityHashMap<>();
+        writer.put(
+                toWrite,
+                index -> areDirty
+                        ? ValueProgress.NONE
+                        : fraction -> {
+                            Value value = originals.get(index);
+                            int sentBytes = (int) (fraction * Objects.requireNonNull(value.payload()).length);
+                            shared.progress()
+                                    .forShard(value.shard())
+                                    .onScannedPartSent(sentBytes - countedBytes.getOrDefault(value, 0));
+                            countedBytes.put(value, sentBytes);
+                        });
         for (Value value : values) {
             byte[] payload = value.payload();
             if (areDirty) {
                 shared.progress().forShard(value.shard()).onChangedKeyRead();
             } else if (payload != null) {
-                shared.progress().forShard(value.shard()).onScannedValueRead(payload.length);
+                shared.progress()
+                        .forShard(value.shard())
+                        .onScannedValueRead(payload.length - countedBytes.getOrDefault(value, 0));
             }
         }
         pacer.acquireBytes(bytes);

@@ -58,6 +58,7 @@ final class KeywiseWorker implements AutoCloseable {
     private final BatchPacer pacer;
 
     private final ValueReader reader;
+    private final ValueWriter writer;
 
     private final KeyCopier copier;
     private final DirtyKeyCopier dirtyKeyCopier;
@@ -115,7 +116,8 @@ final class KeywiseWorker implements AutoCloseable {
         SilentlyChangingKeys silentKeys =
                 new SilentlyChangingKeys(partition.fractionOf(shared.heapBytes() / 32), context.newHash());
 
-        this.copier = new KeyCopier(reader, new ValueWriter(target, context), shared, partition, silentKeys, pacer);
+        this.writer = new ValueWriter(target, context);
+        this.copier = new KeyCopier(reader, writer, shared, partition, silentKeys, pacer);
         this.dirtyKeyCopier = new DirtyKeyCopier(source, copier, shared, dirtyKeys, databases);
 
         this.changeTracker =
@@ -130,6 +132,9 @@ final class KeywiseWorker implements AutoCloseable {
 
     /** Ends only by an exception. */
     void run(HealthCheck check) throws RetryLaterException, InterruptedException {
+        if (group.wasTargetEmpty()) {
+            writer.assumeOnlyOwnValues();
+        }
         distrustFeedsIfMissedChange();
         changeTracker.repairFeeds();
         pollSource();
@@ -354,6 +359,9 @@ final class KeywiseWorker implements AutoCloseable {
         sequenceAtRoundEnd = hadCompleted ? sequenceAtRoundEnd : dirtyKeys.latestSequence();
         if (visitedAllKeys && roundAuditsFeeds && changeTracker.canAuditFeeds()) {
             changeTracker.trustFeeds();
+        }
+        if (visitedAllKeys) {
+            writer.assumeOnlyOwnValues();
         }
         if (!live) {
             group.onFirstRoundDone(target);

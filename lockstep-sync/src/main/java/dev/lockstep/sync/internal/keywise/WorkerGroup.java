@@ -2,11 +2,13 @@ package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.apply.ValueWriter;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyMetadata;
 import dev.lockstep.sync.internal.sink.EvictionDetector;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.TargetStore;
+import dev.lockstep.sync.internal.sink.TargetSweep;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -41,6 +43,7 @@ final class WorkerGroup {
     private final EvictionDetector evictions;
     private final TargetNodes target;
     private volatile boolean wasLiveBefore;
+    private volatile boolean wasTargetEmpty;
     private volatile boolean live;
 
     /** @param target the connections of the copy's thread */
@@ -68,6 +71,12 @@ final class WorkerGroup {
         records.writeInitial(source, target, store);
         // Delete the partly built large values of an earlier session.
         new ValueWriter(target, context).removeLeftovers(context.selection()::hasSourceSlot);
+        wasTargetEmpty = new TargetSweep(target, SlotSets.all(), context.selection()).isKnownEmpty();
+    }
+
+    /** Whether the target is known to have had none of the copied keys when the session began. */
+    boolean wasTargetEmpty() {
+        return wasTargetEmpty;
     }
 
     /** Ends only by an exception, and only when all workers have stopped. */

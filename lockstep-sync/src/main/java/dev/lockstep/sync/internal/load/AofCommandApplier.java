@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.load;
 import dev.lockstep.sync.internal.apply.ApplyPlan;
 import dev.lockstep.sync.internal.apply.CrossSlotApplier;
 import dev.lockstep.sync.internal.apply.DryRunSink;
+import dev.lockstep.sync.internal.apply.NonBlockingRewriter;
 import dev.lockstep.sync.internal.apply.SnapshotWriter;
 import dev.lockstep.sync.internal.apply.TargetCommand;
 import dev.lockstep.sync.internal.command.CommandEffect;
@@ -42,6 +43,7 @@ final class AofCommandApplier implements AutoCloseable {
     private final FilePlanner planner;
 
     private final CrossSlotApplier crossSlotApplier;
+    private final NonBlockingRewriter rewriter;
     private final @Nullable DryRunSink dryRunSink;
     /** Whether a missing key is tolerated, because the target may have evicted it. */
     private final boolean ignoresMissingKeys;
@@ -65,6 +67,8 @@ final class AofCommandApplier implements AutoCloseable {
         this.dryRunSink = target.dryRun();
         this.ignoresMissingKeys = target.allowsEviction();
         this.tempKeyLock = target.tempKeyLock();
+        this.rewriter = new NonBlockingRewriter(primaries, target.selection(), target.context(), this::flushAndAwait);
+        rewriter.setAdmission(memoryGuard);
         this.crossSlotApplier = new CrossSlotApplier(
                 primaries, SlotSets::all, target.selection(), target.context().libraries());
     }
@@ -89,7 +93,13 @@ final class AofCommandApplier implements AutoCloseable {
                                 && args.argEquals(0, unit.command(index).name())) {
                             args = args.withArg(0, nameAtTarget);
                         }
-                        forward(unit, slot.getKey(), command.database(), args);
+                        if (dryRunSink == null && NonBlockingRewriter.mayBlock(args)) {
+                            writeRewritten(
+                                    slot.getKey(),
+                                    List.of(new TargetCommand(command.database(), args, command.expected())));
+                        } else {
+                            forward(unit, slot.getKey(), command.database(), args);
+                        }
                     }
                 }
             } else if (step instanceof ApplyPlan.Step.CrossSlot crossSlot) {
@@ -129,6 +139,16 @@ final class AofCommandApplier implements AutoCloseable {
                 throw e;
             }
         }
+    }
+
+    private void writeRewritten(int slot, List<TargetCommand> commands)
+            throws RetryLaterException, InterruptedException {
+        rewriter.rewrite(Map.of(slot, commands), any -> false, bySlot -> {
+            for (TargetCommand command : bySlot.getOrDefault(slot, List.of())) {
+                awaitMemoryAndGetWriter(slot, command.database(), command.args())
+                        .writeCommand(commandOffset, command.database(), command.args());
+            }
+        });
     }
 
     /** Sends a command as it is. */
@@ -208,15 +228,12 @@ final class AofCommandApplier implements AutoCloseable {
 
         @Override
         public void commit(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException {
-            for (TargetCommand command : commands) {
-                awaitMemoryAndGetWriter(slot, command.database(), command.args())
-                        .writeCommand(commandOffset, command.database(), command.args());
-            }
+            writeRewritten(slot, commands);
         }
 
         @Override
-        public void enqueue(int slot, List<TargetCommand> commands) {
-            commands.forEach(command -> writer(slot).bufferCommand(commandOffset, command.database(), command.args()));
+        public void enqueue(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException {
+            writeRewritten(slot, commands);
         }
     }
 }

@@ -239,7 +239,7 @@ final class FilePass {
             copier.setExpiryMapping(
                     expiries::mapSnapshotExpiry, expiries.areProvisional() ? expiries.fieldTimes() : null);
             copier.setAdmission(target.memoryGuard());
-            copier.setLargeValueLock(target.tempKeyLock());
+            copier.setLargeValueLocks(context::largeValueLock);
             TargetCheck dryRun = target.dryRun();
             if (dryRun != null) {
                 copier.enableDryRun(dryRun);
@@ -281,8 +281,19 @@ final class FilePass {
 
         @Override
         public void onAcknowledged(long position) throws RetryLaterException, InterruptedException {
-            progress.advance(position - reportedPosition);
-            reportedPosition = position;
+            progress.advance(newBytesUpTo(position));
+        }
+
+        @Override
+        public void onValueSent(long start, long end, double fraction)
+                throws RetryLaterException, InterruptedException {
+            progress.advanceWithinValue(newBytesUpTo(start + (long) ((end - start) * fraction)));
+        }
+
+        private long newBytesUpTo(long position) {
+            long bytes = Math.max(0, position - reportedPosition);
+            reportedPosition += bytes;
+            return bytes;
         }
     }
 }

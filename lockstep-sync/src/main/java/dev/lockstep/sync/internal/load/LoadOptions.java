@@ -12,13 +12,15 @@ import java.util.OptionalLong;
  * @param salvages whether damaged files are loaded up to the damage
  * @param allowsEviction whether the target may evict keys during the load
  * @param ignoresMemory whether to continue although the data exceeds the target's {@code maxmemory}
+ * @param requiresFit whether to refuse data that may exceed it
  */
 public record LoadOptions(
         OptionalLong asOfMillis,
         boolean isSingleSource,
         boolean salvages,
         boolean allowsEviction,
-        boolean ignoresMemory) {
+        boolean ignoresMemory,
+        boolean requiresFit) {
 
     public static LoadOptions forBackup(OptionalLong asOfMillis) {
         return strict(asOfMillis, /* isSingleSource= */ true);
@@ -30,18 +32,22 @@ public record LoadOptions(
     }
 
     private static LoadOptions strict(OptionalLong asOfMillis, boolean isSingleSource) {
-        return new LoadOptions(asOfMillis, isSingleSource, false, false, false);
+        return new LoadOptions(asOfMillis, isSingleSource, false, false, false, false);
     }
 
     public LoadOptions withSalvage(boolean salvage) {
-        return new LoadOptions(asOfMillis, isSingleSource, salvage, allowsEviction, ignoresMemory);
+        return new LoadOptions(asOfMillis, isSingleSource, salvage, allowsEviction, ignoresMemory, requiresFit);
     }
 
     public LoadOptions withEviction(boolean allow) {
-        return new LoadOptions(asOfMillis, isSingleSource, salvages, allow, ignoresMemory);
+        return new LoadOptions(asOfMillis, isSingleSource, salvages, allow, ignoresMemory, requiresFit);
     }
 
     public LoadOptions ignoringMemory(boolean ignore) {
-        return new LoadOptions(asOfMillis, isSingleSource, salvages, allowsEviction, ignore);
+        return new LoadOptions(asOfMillis, isSingleSource, salvages, allowsEviction, ignore, requiresFit);
+    }
+
+    public LoadOptions requiringFit(boolean require) {
+        return new LoadOptions(asOfMillis, isSingleSource, salvages, allowsEviction, ignoresMemory, require);
     }
 }

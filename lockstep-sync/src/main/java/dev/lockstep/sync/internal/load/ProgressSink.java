@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.load;
 
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.memory.MemoryGuard;
 import dev.lockstep.sync.internal.sink.TargetKeyScan;
 
 /** Receives the progress of a load, and may abort it by throwing. */
@@ -9,6 +10,28 @@ interface ProgressSink {
 
     /** Reports that more bytes of the files have been processed; 0 for other work. */
     void advance(long bytes) throws RetryLaterException, InterruptedException;
+
+    /** As {@link #advance}, but sends nothing to the target, where a command may be half sent. */
+    default void advanceWithinValue(long bytes) throws RetryLaterException, InterruptedException {
+        advance(bytes);
+    }
+
+    /** Returns a sink that also polls the guard, whenever the target's connections may be used. */
+    default ProgressSink polling(MemoryGuard guard) {
+        ProgressSink plain = this;
+        return new ProgressSink() {
+            @Override
+            public void advance(long bytes) throws RetryLaterException, InterruptedException {
+                plain.advance(bytes);
+                guard.poll();
+            }
+
+            @Override
+            public void advanceWithinValue(long bytes) throws RetryLaterException, InterruptedException {
+                plain.advance(bytes);
+            }
+        };
+    }
 
     /** Runs a scan of the target to its end, with a chance to abort after each page. */
     default void runScan(TargetKeyScan scan) throws RetryLaterException, InterruptedException {

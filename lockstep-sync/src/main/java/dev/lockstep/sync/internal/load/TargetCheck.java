@@ -101,7 +101,7 @@ final class TargetCheck implements DryRunSink {
             throws RetryLaterException, InterruptedException {
         onSnapshotCommand(slot, database, args, 0);
         sizeLimits.checkResultingString(primaries.nodeOf(slot), database, args);
-        memory.addCommand(database, resolver.resolve(args));
+        memory.addCommand(slot, database, resolver.resolve(args));
         if (args.argEquals(0, "SWAPDB")) {
             permissions.require("MOVE", probeKey, "0");
         }

@@ -206,8 +206,12 @@ final class TargetLoader {
     }
 
     private void dryRun(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
-        TargetMemory memory =
-                new TargetMemory(primaries, context, loadOptions.allowsEviction(), loadOptions.ignoresMemory());
+        TargetMemory memory = new TargetMemory(
+                primaries,
+                context,
+                loadOptions.allowsEviction(),
+                loadOptions.ignoresMemory(),
+                loadOptions.requiresFit());
         TargetCheck check = newCheck(primaries, memory);
         Map<VerifiedServerData, Map<String, byte[]>> librariesByServer = new ConcurrentHashMap<>();
         List<List<VerifiedServerData>> groups = groups();
@@ -307,11 +311,7 @@ final class TargetLoader {
         libraries.load(primaries);
         // The guard stops the load before a primary reaches its maxmemory.
         MemoryGuard guard = new MemoryGuard(memoryPlan, primaries, context);
-        ProgressSink divided = progress.dividedBy(memoryPlan.rounds());
-        ProgressSink roundProgress = bytes -> {
-            divided.advance(bytes);
-            guard.poll();
-        };
+        ProgressSink roundProgress = progress.dividedBy(memoryPlan.rounds()).polling(guard);
         for (int round = finishedRounds; round < memoryPlan.rounds(); round = ++finishedRounds) {
             expiries.resetExpiredCount();
             try {

@@ -94,6 +94,10 @@ public final class MemoryEstimator {
             throws IOException, RetryLaterException, InterruptedException {
         KeySizeTable table = tableOf(slot, expireAtMillis >= 0);
         long millisLeft = expireAtMillis < 0 ? Long.MAX_VALUE : expireAtMillis - wallClockMillis.getAsLong();
+        BacklogGrowth backlog = memory.backlogs().get(primaries.nodeOf(slot).address());
+        if (backlog != null && millisLeft > 0) {
+            backlog.addValue(key.length, value, expireAtMillis >= 0, millisLeft > EXPIRES_SOON_MILLIS);
+        }
         if (table == null || millisLeft <= 0) {
             return;
         }
@@ -117,7 +121,16 @@ public final class MemoryEstimator {
         table.put(database, key, size);
     }
 
-    public void addCommand(int database, RespCommand command) throws RetryLaterException, InterruptedException {
+    public void addCommand(int slot, int database, RespCommand command)
+            throws RetryLaterException, InterruptedException {
+        BacklogGrowth backlog = memory.backlogs().get(primaries.nodeOf(slot).address());
+        if (backlog != null) {
+            backlog.addCommand(command);
+        }
+        applyToTables(database, command);
+    }
+
+    private void applyToTables(int database, RespCommand command) throws RetryLaterException, InterruptedException {
         if (!memory.isLimited()) {
             return;
         }
@@ -133,11 +146,12 @@ public final class MemoryEstimator {
     /** Adds a command that spans several slots of the target: a multi-key command, a flush, or another command that may affect any key. */
     public void addCrossSlotCommand(int database, CommandEffect.CrossSlot effect)
             throws RetryLaterException, InterruptedException {
+        memory.backlogs().values().forEach(BacklogGrowth::addUnknown);
         CommandEffect.KeyedCommand keyed = effect.keyedCommand();
         if (keyed != null) {
-            addCommand(database, keyed.args());
+            applyToTables(database, keyed.args());
         } else if (effect instanceof CommandEffect.Flush flush) {
-            addCommand(database, flush.args());
+            applyToTables(database, flush.args());
         } else {
             forgetAll();
         }

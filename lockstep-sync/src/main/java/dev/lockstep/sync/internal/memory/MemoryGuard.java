@@ -79,14 +79,14 @@ public final class MemoryGuard implements WriteAdmission {
 
     private final TargetNodes primaries;
     private final CopyContext context;
-    private final boolean splitsValues;
+    private final MemoryPlan plan;
     private final Map<TargetNode, Account> accounts = new HashMap<>();
     private long nextPollNanos;
 
     public MemoryGuard(MemoryPlan plan, TargetNodes primaries, CopyContext context) {
         this.primaries = primaries;
         this.context = context;
-        this.splitsValues = plan.splitsValues();
+        this.plan = plan;
         this.nextPollNanos = context.nowNanos();
         // A primary that the plan lacks, because it was promoted after the memory check, gets the profile of any other
         // primary.
@@ -106,6 +106,16 @@ public final class MemoryGuard implements WriteAdmission {
     static long reserveBytesFor(long maxBytes, long freeBytes) {
         return Math.max(
                 0, Math.min(freeBytes / 2, Math.max(MIN_RESERVE_BYTES, Math.min(MAX_RESERVE_BYTES, maxBytes / 100))));
+    }
+
+    @Override
+    public boolean allowsLazyFree() {
+        return plan.allowsLazyFree();
+    }
+
+    @Override
+    public boolean allowsPieces() {
+        return plan.allowsPieces();
     }
 
     @Override
@@ -129,7 +139,7 @@ public final class MemoryGuard implements WriteAdmission {
                         layout, value.length(), KeySize.of(value, layout, 0).estimatedBytes());
         if (!account.tryCharge(bytes)) {
             drain.run();
-            if (splitsValues
+            if (plan.splitsValues()
                     && value.isSplittable()
                     && bytes > MIN_RESERVE_BYTES
                     && 2 * bytes > account.headroomBytes(LimitedNode.readFacts(primary))) {

@@ -59,6 +59,9 @@ final class MemoryLayout {
     /** The bytes per element in the bucket array of a collection's hash table. */
     private final int elementSlotBytes;
 
+    /** What a sorted set's member needs for its score and its place in the order. Valkey 9.2 has a B+ tree in place of the skip list. */
+    private final int orderBytes;
+
     private final int keyEntryBytes;
     /** The request size from which the server no longer allocates a spare buffer of the same size. */
     private final long maxDoubledRequestBytes;
@@ -85,6 +88,7 @@ final class MemoryLayout {
         this.compressesBitmaps = format.supports(RdbType.BITMAP.since());
         boolean hasBuckets = version.isValkey() && version.atLeast(8, 1) && facts.number("arch_bits") == Long.SIZE;
         this.elementSlotBytes = hasBuckets ? BUCKET_BYTES_PER_ENTRY : TABLE_BYTES_PER_ENTRY;
+        this.orderBytes = version.isValkey() && version.atLeast(9, 2) ? Double.BYTES : 32;
         // The clusters of 7.0 and 7.2 link the keys of each slot.
         boolean linksKeys = facts.number("cluster_enabled") == 1 && version.atLeast(7, 0) && !version.atLeast(7, 4);
         this.keyEntryBytes = DICT_ENTRY_BYTES + (linksKeys ? 2 * Long.BYTES : 0);
@@ -200,7 +204,7 @@ final class MemoryLayout {
                     case SORTED_SET ->
                         hasDictEntries
                                 ? entry + sdsBytes(name.length()) + allocationBytes(40)
-                                : mergedAllocationBytes(name, 32);
+                                : mergedAllocationBytes(name, orderBytes);
                     case SET -> (packsListsAndSets ? 0 : entry) + sdsBytes(name.length());
                     default -> throw new IllegalArgumentException(family + " has no table");
                 };

@@ -11,6 +11,8 @@ import java.util.Map;
  * @param allowsParallelLoads whether there is ample memory even if the files of all servers reach their peak sizes at once
  * @param isCertainToFit false if the data may not fit
  * @param splitsValues whether a large collection may be built by several commands instead of one RESTORE
+ * @param allowsLazyFree whether there is room for values that are deleted but not yet freed
+ * @param allowsPieces whether there is room for what large collections add to the replication backlog if they go in pieces
  * @param guardedNodes the primaries whose memory a {@link MemoryGuard} monitors during the load
  */
 public record MemoryPlan(
@@ -18,7 +20,9 @@ public record MemoryPlan(
         boolean allowsParallelLoads,
         boolean isCertainToFit,
         boolean splitsValues,
+        boolean allowsLazyFree,
+        boolean allowsPieces,
         Map<NodeAddress, MemoryGuard.NodeProfile> guardedNodes) {
 
-    public static final MemoryPlan UNLIMITED = new MemoryPlan(1, true, true, false, Map.of());
+    public static final MemoryPlan UNLIMITED = new MemoryPlan(1, true, true, false, true, true, Map.of());
 }

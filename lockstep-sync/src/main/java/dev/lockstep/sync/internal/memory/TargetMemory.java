@@ -26,7 +26,8 @@ import java.util.stream.Stream;
  * estimates.
  *
  * <p>A dry run supplies a lower bound and a generous estimate, each for the peak and for the final size of the data. The load is refused if
- * even the lower bound does not fit. If only the estimate does not fit, the user gets a warning.
+ * even the lower bound does not fit. If only the estimate does not fit, the user gets a warning, or on request a refusal.
+ * Both figures include the growth of the replication backlog.
  *
  * <p>The plan says whether files may be loaded in parallel, and which primaries are <em>guarded</em>: monitored during the load, to keep a
  * reserve free for applications. It also has the number of <em>rounds</em>. A load with {@code --existing keep} builds keys under temporary
@@ -74,6 +75,7 @@ public final class TargetMemory {
     private final CopyContext context;
     private final boolean allowsEviction;
     private final boolean ignoresMemory;
+    private final boolean requiresFit;
     private final boolean keepsExistingKeys;
 
     /** Whether applications may use other keys of the target during the load. */
@@ -85,15 +87,24 @@ public final class TargetMemory {
      */
     private final Map<NodeAddress, LimitedNode> limitedNodes = new HashMap<>();
 
+    /** For the limited nodes whose backlog can still grow. */
+    private final Map<NodeAddress, BacklogGrowth> backlogs = new HashMap<>();
+
     private final Map<Integer, FileGroup> groups = new ConcurrentSkipListMap<>();
     private boolean isCertainToFit = true;
 
-    public TargetMemory(TargetNodes primaries, CopyContext context, boolean allowsEviction, boolean ignoresMemory)
+    public TargetMemory(
+            TargetNodes primaries,
+            CopyContext context,
+            boolean allowsEviction,
+            boolean ignoresMemory,
+            boolean requiresFit)
             throws RetryLaterException, InterruptedException {
         this.primaries = primaries;
         this.context = context;
         this.allowsEviction = allowsEviction;
         this.ignoresMemory = ignoresMemory;
+        this.requiresFit = requiresFit && !ignoresMemory;
         this.keepsExistingKeys = context.options().existing == Existing.KEEP;
         this.targetMayBeInUse =
                 keepsExistingKeys || (!context.selection().isAll() && context.options().existing != Existing.WIPE);
@@ -101,19 +112,28 @@ public final class TargetMemory {
             ServerFacts facts = LimitedNode.readFacts(primary);
             boolean evicts = allowsEviction && facts.mayEvict();
             if (facts.text("maxmemory").isEmpty()) {
-                warn("It could not be checked whether the data fit: " + primary.address()
+                reportDoubt("It could not be checked whether the data fit: " + primary.address()
                         + " does not tell its maxmemory");
             } else if (facts.number("maxmemory") > 0
                     && !(evicts && facts.text("maxmemory_policy").startsWith("allkeys"))) {
                 byte[] probeKey = ascii(context.metadataKeys().probeKey(primaries.anySlotOf(primary)));
                 limitedNodes.put(
                         primary.address(), LimitedNode.of(primary, facts, probeKey, context.targetFormat(), evicts));
+                if (BacklogGrowth.remainingBytes(facts) > 0) {
+                    BacklogGrowth backlog = new BacklogGrowth(keepsExistingKeys);
+                    backlog.addDeletions(context.options().existing == Existing.REPLACE ? facts.keyCount() : 0);
+                    backlogs.put(primary.address(), backlog);
+                }
             }
         }
     }
 
     Map<NodeAddress, LimitedNode> limitedNodes() {
         return limitedNodes;
+    }
+
+    Map<NodeAddress, BacklogGrowth> backlogs() {
+        return backlogs;
     }
 
     public boolean isLimited() {
@@ -129,13 +149,15 @@ public final class TargetMemory {
      *
      * @param splitsValues whether a large collection may be built by several commands
      * @param knowsRemainingKeys false if keys that the estimates count as temporary may in fact remain after the load
-     * @throws OperatorNeededException if the data certainly does not fit
+     * @throws OperatorNeededException if the data certainly does not fit, or may not fit although that is required
      */
     public MemoryPlan plan(boolean splitsValues, boolean knowsRemainingKeys)
             throws RetryLaterException, InterruptedException {
         Map<TargetNode, Long> freed = estimateFreedBytes();
         Map<NodeAddress, MemoryGuard.NodeProfile> guardedNodes = new HashMap<>();
         boolean parallel = true;
+        boolean lazyFree = true;
+        boolean pieces = true;
         int rounds = 1;
         for (TargetNode primary : primaries.all()) {
             LimitedNode node = limitedNodes.get(primary.address());
@@ -157,7 +179,12 @@ public final class TargetMemory {
                         new MemoryGuard.NodeProfile(node.layout(), reserve, estimate.largestDerivedBytes()));
                 free = free.minus(reserve);
             }
-            checkFit(node, facts, estimate, sumOfPeaks, free);
+            BacklogGrowth backlog = backlogs.getOrDefault(primary.address(), new BacklogGrowth(false));
+            checkFit(node, facts, estimate, sumOfPeaks, backlog, free);
+            free = free.minus(backlog.estimatedBytes(facts));
+            // A guard waits until the server has freed what was deleted.
+            lazyFree &= guardedNodes.containsKey(primary.address()) || 2 * sumOfPeaks <= free.estimatedBytes;
+            pieces &= backlog.pieceBytes(facts) <= Math.max(0, free.estimatedBytes - sumOfPeaks);
             parallel &= (targetMayBeInUse ? PARALLEL_SAFETY_FACTOR : 1) * sumOfPeaks <= free.estimatedBytes;
             if (keepsExistingKeys) {
                 rounds = Math.max(rounds, roundsFor(estimate, sumOfPeaks, free));
@@ -168,6 +195,8 @@ public final class TargetMemory {
                 parallel,
                 isCertainToFit,
                 splitsValues,
+                lazyFree,
+                pieces,
                 guardedNodes);
     }
 
@@ -186,18 +215,31 @@ public final class TargetMemory {
     }
 
     private void checkFit(
-            LimitedNode node, ServerFacts facts, MemoryEstimate estimate, long sumOfPeaks, FreeMemory free) {
+            LimitedNode node,
+            ServerFacts facts,
+            MemoryEstimate estimate,
+            long sumOfPeaks,
+            BacklogGrowth backlog,
+            FreeMemory free) {
         if (estimate.minPeakBytes() > free.maxBytes && estimate.estimatedFinalBytes() <= free.estimatedBytes) {
             warn(
                     "The data would fit as they are at the end, but were larger on the way. Load them into a larger spare server, and then load its snapshot");
         }
+        // The backlog may still be short at the data's peak, so the lower bound adds it only to the final size.
+        long minFinalBytes = estimate.minFinalBytes() + backlog.minBytes(facts);
+        long growthBytes = backlog.estimatedBytes(facts);
         if (keepsExistingKeys) {
             // Assume the full peak despite the rounds, since keys that are derived from each other may all fall into
             // one round.
-            warnOrRefuse(facts, estimate.minFinalBytes(), sumOfPeaks, free);
+            warnOrRefuse(facts, minFinalBytes, sumOfPeaks + growthBytes, growthBytes, free);
         } else {
             long sourceBytes = node.evictsExpiring() ? 0 : sourceUsedPerPrimary();
-            warnOrRefuse(facts, estimate.minPeakBytes(), Math.max(estimate.estimatedPeakBytes(), sourceBytes), free);
+            warnOrRefuse(
+                    facts,
+                    Math.max(estimate.minPeakBytes(), minFinalBytes),
+                    Math.max(estimate.estimatedPeakBytes() + growthBytes, sourceBytes),
+                    growthBytes,
+                    free);
         }
     }
 
@@ -230,7 +272,8 @@ public final class TargetMemory {
         return new FreeMemory(max - minUsed, max - estimatedUsed);
     }
 
-    private void warnOrRefuse(ServerFacts facts, long minBytes, long estimatedBytes, FreeMemory free) {
+    private void warnOrRefuse(
+            ServerFacts facts, long minBytes, long estimatedBytes, long backlogBytes, FreeMemory free) {
         if (estimatedBytes <= Math.max(0, free.estimatedBytes)) {
             return;
         }
@@ -242,9 +285,20 @@ public final class TargetMemory {
                         : "may need " + formatMegabytes(estimatedBytes))
                 + " of memory, and " + facts.address() + " has room for " + formatMegabytes(free.estimatedBytes)
                 + " (maxmemory "
-                + formatMegabytes(facts.number("maxmemory")) + "). " + advice(facts.mayEvict() && !allowsEviction);
+                + formatMegabytes(facts.number("maxmemory")) + "). " + advice(facts.mayEvict() && !allowsEviction)
+                + (backlogBytes > LOAD_OVERHEAD_BYTES
+                        ? ". Its replication backlog takes up to " + formatMegabytes(backlogBytes)
+                                + " of that, so a lower repl-backlog-size helps too"
+                        : "");
         if (cannotFit && !ignoresMemory) {
             throw new OperatorNeededException(text + ". --ignore-target-memory tries it all the same");
+        }
+        reportDoubt(text);
+    }
+
+    private void reportDoubt(String text) {
+        if (requiresFit) {
+            throw new OperatorNeededException(text + ". Without --require-fit the load tries it all the same");
         }
         warn(text);
     }

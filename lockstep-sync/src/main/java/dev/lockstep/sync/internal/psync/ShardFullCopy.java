@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.apply.LargeValueWriter;
 import dev.lockstep.sync.internal.apply.SnapshotCopier;
 import dev.lockstep.sync.internal.apply.SnapshotInspector;
+import dev.lockstep.sync.internal.apply.ValueWriter;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
@@ -112,7 +112,7 @@ final class ShardFullCopy implements AutoCloseable {
             throw new IllegalStateException("The snapshot is gone before it was carried over");
         }
         // Delete the partly built large values of an earlier attempt.
-        new LargeValueWriter(session.primaries(), context.selection())
+        new ValueWriter(session.primaries(), context)
                 .removeLeftovers(session.slots().get()::get);
         SnapshotCopier copier = new SnapshotCopier(
                 snapshot,
@@ -127,6 +127,10 @@ final class ShardFullCopy implements AutoCloseable {
         // An empty target will have no keys to remove.
         boolean isTargetEmpty =
                 (preexisting != null && preexisting.isComplete()) ? preexisting.isEmpty() : sweep.isKnownEmpty();
+        copier.setLargeValueLocks(context::largeValueLock);
+        if (!isTargetEmpty) {
+            copier.expectExistingKeys();
+        }
         // List the expiring keys only if exactly the shard's current slots are copied. A source that is not a cluster
         // (ownSlots is null) needs no list: one scan of the target finds its expiring keys.
         listsExpiringKeys = session.slots().get().equals(ownSlots);
@@ -219,6 +223,7 @@ final class ShardFullCopy implements AutoCloseable {
         private final @Nullable KeyHashSet snapshotKeys;
         private final Set<@Nullable String> libraries = new HashSet<>();
         private long lastCheckpointNanos = context.nowNanos();
+        private long reportedBytes;
 
         Observer(
                 SnapshotCopier copier,
@@ -266,10 +271,26 @@ final class ShardFullCopy implements AutoCloseable {
             }
         }
 
+        /** A large value is received whole before it is sent, and either link may be the slow one. So each counts for half. */
+        @Override
+        public void onValueRead(long start, long position) {
+            report((start + position) / 2);
+        }
+
+        @Override
+        public void onValueSent(long start, long end, double fraction) {
+            report(start + (long) ((end - start) * (1 + fraction) / 2));
+        }
+
+        private void report(long position) {
+            reportedBytes = Math.max(reportedBytes, position);
+            session.progress().onSnapshotProgress(reportedBytes, snapshot.length(), copier.keysRead());
+        }
+
         @Override
         public void onAcknowledged(long position) throws RetryLaterException, InterruptedException {
             session.checkHealth(generation);
-            session.progress().onSnapshotProgress(position, snapshot.length(), copier.keysRead());
+            report(position);
             if (context.nowNanos() - lastCheckpointNanos > CHECKPOINT_INTERVAL_NANOS) {
                 recordWriter.writeDurably(recordWriter.record().withSnapshotPosition(position));
                 lastCheckpointNanos = context.nowNanos();

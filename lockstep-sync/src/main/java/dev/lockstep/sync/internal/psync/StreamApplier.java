@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.psync;
 import dev.lockstep.sync.internal.apply.ApplyPlan;
 import dev.lockstep.sync.internal.apply.ApplyPlanner;
 import dev.lockstep.sync.internal.apply.CrossSlotApplier;
+import dev.lockstep.sync.internal.apply.NonBlockingRewriter;
 import dev.lockstep.sync.internal.apply.TargetCommand;
 import dev.lockstep.sync.internal.command.CommandEffect;
 import dev.lockstep.sync.internal.command.CommandStream;
@@ -14,6 +15,7 @@ import dev.lockstep.sync.internal.failure.KeyDiffersException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.KeyChangeNotifier;
 import dev.lockstep.sync.internal.sink.LargeCommandBudget;
@@ -68,6 +70,7 @@ final class StreamApplier {
     /** Emulates a command whose keys are in several target slots, by one write per slot. */
     private final CrossSlotApplier crossSlots;
 
+    private final NonBlockingRewriter rewriter;
     private final ApplyQueue<TargetNode> queue;
     private final TargetNodes primaries;
     private final MemoryBudget memory;
@@ -123,13 +126,16 @@ final class StreamApplier {
             Inspector inspector,
             FlushGuard flushGuard,
             @Nullable SlotGate slotGate,
-            @Nullable AtomicMigrationFilter migrationFilter) {
+            @Nullable AtomicMigrationFilter migrationFilter)
+            throws RetryLaterException, InterruptedException {
         CopyContext context = session.context();
         this.translator = new KeyTranslator(session.reader(), context.selection());
         this.planner = planner;
         this.crossSlots =
                 new CrossSlotApplier(session.primaries(), session.slots(), context.selection(), context.libraries());
         this.primaries = session.primaries();
+        this.rewriter = new NonBlockingRewriter(primaries, context.selection(), context, () -> sender.drain(null));
+        rewriter.removeLeftovers(session.slots().get()::get);
         this.memory = context.memory();
         this.stream = stream;
         this.reservation = reservation;
@@ -334,7 +340,10 @@ final class StreamApplier {
         }
         if (plan.isSlotLocal()) {
             reportReplayed(unit.endOffset(), plan.commandsBySlot());
-            queue.add(unit.endOffset(), plan.commandsBySlot());
+            rewriter.rewrite(
+                    plan.commandsBySlot(),
+                    slot -> queue.hasApplied(slot, unit.endOffset()),
+                    bySlot -> queue.add(unit.endOffset(), bySlot));
         } else {
             enqueueSteps(unit, plan);
         }
@@ -357,6 +366,9 @@ final class StreamApplier {
         List<byte[]> keys = unknownCommands.keys(command);
         if (keys == null) {
             return false;
+        }
+        if (command.argEquals(0, "RENAME") && Staging.isCopyTempKey(command.bytes(1))) {
+            suspectKeys.onUpstreamValue();
         }
         if (ReplicatedCommand.of(command) == null) { // its arguments still have the source's key names
             keys = translator.targetNames(keys);
@@ -403,7 +415,7 @@ final class StreamApplier {
             steps.offset = unit.endOffset() - (long) StepOffsets.MAX_PARTS_PER_STEP * stepsLeft-- - 1;
             if (step instanceof ApplyPlan.Step.SlotLocal local) {
                 reportReplayed(++steps.offset, local.bySlot());
-                queue.addStep(steps.offset, local.bySlot());
+                steps.enqueue(local.bySlot());
             } else if (step instanceof ApplyPlan.Step.CrossSlot crossSlotStep) {
                 long startNanos = nanoClock.getAsLong();
                 applyCrossSlot(crossSlotStep, steps);
@@ -464,8 +476,12 @@ final class StreamApplier {
         }
 
         @Override
-        public void enqueue(int slot, List<TargetCommand> commands) {
-            queue.addStep(offset, Map.of(slot, commands));
+        public void enqueue(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException {
+            enqueue(Map.of(slot, commands));
+        }
+
+        void enqueue(Map<Integer, List<TargetCommand>> bySlot) throws RetryLaterException, InterruptedException {
+            rewriter.rewrite(bySlot, this::isApplied, rewritten -> queue.addStep(offset, rewritten));
         }
     }
 

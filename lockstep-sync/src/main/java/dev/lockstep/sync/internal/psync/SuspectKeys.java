@@ -75,6 +75,8 @@ final class SuspectKeys {
 
     private final Queue<Report> reports = new ConcurrentLinkedQueue<>();
     private final KeySelection selection;
+
+    private boolean hasUpstreamValue;
     /** Whether keys could expire in the target before the reconnect, so that a replayed TTL renewal may have come too late. */
     private boolean renewalsMayHaveFailed;
 
@@ -352,5 +354,17 @@ final class SuspectKeys {
         List<DatabaseKey> added = List.copyOf(unpersisted);
         unpersisted.clear();
         return added;
+    }
+
+    /** Notes that a key is suspect only because another copy has built it in pieces in the source. It may be too large for a repair. */
+    void onUpstreamValue() {
+        hasUpstreamValue = true;
+    }
+
+    /** Whether {@link #onUpstreamValue} was called since the last call. */
+    boolean takeUpstreamValue() {
+        boolean result = hasUpstreamValue;
+        hasUpstreamValue = false;
+        return result;
     }
 }

@@ -38,6 +38,9 @@ public final class ConvertedValue {
 
     private LongUnaryOperator fieldExpiryMapper = LongUnaryOperator.identity();
 
+    private long slowRestoreBytes = -1;
+    private long builtBytes;
+
     private ConvertedValue(StoredValue value, RdbFormat target, RdbType targetType, PayloadBody body) {
         this.value = value;
         this.target = target;
@@ -148,6 +151,28 @@ public final class ConvertedValue {
         return attributes.isEmpty() && family() != RdbType.Family.STRING && family() != RdbType.Family.OTHER;
     }
 
+    /** Roughly the value's memory in a server, if one RESTORE would block that server and commands would not; otherwise 0. */
+    public long slowRestoreBytes() throws IOException, InterruptedException {
+        if (!isSplittable() || !DumpPayload.mayBeSlowToRestore(value.length())) {
+            return 0;
+        }
+        if (slowRestoreBytes < 0) {
+            RdbWindow window = value.open();
+            try {
+                new ValueSkipper(window, value.bytes(), value.templates()).skip(value.type());
+            } catch (RdbDamageException e) {
+                throw e.withLocation("in " + value.type());
+            }
+            slowRestoreBytes = window.cost().bytesIfWorthSplitting();
+        }
+        return slowRestoreBytes;
+    }
+
+    /** How much of the value {@link #buildByCommands} has read so far, from 0 to 1. */
+    public double builtFraction() {
+        return (double) builtBytes / value.length();
+    }
+
     /** How many bytes the payload has. */
     public long length() {
         LazyString.Encoded metadata = attributes.metadata();
@@ -175,11 +200,17 @@ public final class ConvertedValue {
      * Emits the commands that build the value under a key that does not exist.
      *
      * @param maxArgumentBytes the longest argument that the target accepts
+     * @return how many elements without an expiry time the commands add
      * @throws OperatorNeededException if no commands can build it; some may have been emitted by then
      */
-    public void buildByCommands(byte[] key, long maxArgumentBytes, CommandSink commands)
+    public long buildByCommands(byte[] key, long maxArgumentBytes, CommandSink commands)
             throws IOException, InterruptedException, RetryLaterException {
-        ValueCommands builder = new ValueCommands(value, key, maxArgumentBytes, commands);
+        SnapshotBytes observed = value.bytes().observed(position -> builtBytes = Math.max(builtBytes, position));
+        ValueCommands builder = new ValueCommands(
+                new StoredValue(value.type(), observed, value.length(), value.attributes(), value.templates()),
+                key,
+                maxArgumentBytes,
+                commands);
         if (!attributes.isEmpty()) {
             throw builder.tooLarge("no command of sync can attach its marks (BLESS, or metadata of a module)");
         }
@@ -202,6 +233,7 @@ public final class ConvertedValue {
                 // written.
                 builder.buildCollection(body.losses().isEmpty(), fieldExpiryMapper);
             }
+            return builder.persistentElements();
         } catch (RdbDamageException e) {
             throw e.withLocation("in " + value.type());
         }

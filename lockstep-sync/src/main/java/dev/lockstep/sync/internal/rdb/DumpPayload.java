@@ -68,7 +68,19 @@ public final class DumpPayload {
      * @throws OperatorNeededException if it is damaged, or the target cannot hold it without a loss that is not allowed
      */
     public static ConvertedValue convert(byte[] payload, RdbFormat target, Set<Loss> allowedLosses) {
-        return readInMemory(payload, () -> ConvertedValue.of(parseValue(payload), target, allowedLosses));
+        return readInMemory(
+                payload, () -> ConvertedValue.of(parseValue(ByteBuffer.wrap(payload)), target, allowedLosses));
+    }
+
+    /** The value of a payload that the target reads as it is. The payload is not copied. */
+    public static ConvertedValue view(ByteBuffer payload, RdbFormat target)
+            throws IOException, InterruptedException, RetryLaterException {
+        return ConvertedValue.of(parseValue(payload.slice()), target, Set.of());
+    }
+
+    /** Whether a payload is long enough that {@link ConvertedValue#slowRestoreBytes} may be positive. */
+    public static boolean mayBeSlowToRestore(long payloadBytes) {
+        return payloadBytes >= RestoreCost.MIN_SLOW_PAYLOAD_BYTES;
     }
 
     /** The failure for a target that has no functions. */
@@ -77,10 +89,12 @@ public final class DumpPayload {
                 + " Remove them at the source with FUNCTION DELETE, or choose a newer target.");
     }
 
-    private static StoredValue parseValue(byte[] payload) throws IOException, InterruptedException {
-        RdbFormat sourceFormat = RdbFormat.ofPayload(payload);
-        int end = payload.length - RestorePayload.FOOTER_BYTES;
-        SnapshotBytes bytes = SnapshotBytes.of(payload, 0, end);
+    private static StoredValue parseValue(ByteBuffer payload) throws IOException, InterruptedException {
+        byte[] footer = new byte[Math.min(payload.limit(), RestorePayload.FOOTER_BYTES)];
+        int end = payload.limit() - footer.length;
+        payload.get(end, footer);
+        RdbFormat sourceFormat = RdbFormat.ofPayload(footer);
+        SnapshotBytes bytes = SnapshotBytes.of(payload.slice(0, end));
         RdbWindow window = RdbWindow.over(bytes, 0);
         // Optional attributes, such as module metadata, precede the type byte.
         KeyAttributes attributes = KeyAttributes.NONE;
@@ -96,8 +110,7 @@ public final class DumpPayload {
                     + " use a version of Lockstep that knows this server");
         }
         int from = (int) window.position();
-        return new StoredValue(
-                type, SnapshotBytes.of(payload, from, end), end - from, attributes, new HashTemplates(bytes));
+        return new StoredValue(type, bytes.slice(from, end), end - from, attributes, new HashTemplates(bytes));
     }
 
     interface PayloadRead<T> {

@@ -52,6 +52,7 @@ public final class RawValue {
         // The pin keeps the value's bytes in the buffer. If they do not fit, pinnedIndex() becomes -1.
         window.pin();
         startPosition = window.position();
+        window.cost().reset();
         skipper.skip(valueType);
         inWindow = window.pinnedIndex() >= 0 && window.index() - window.pinnedIndex() == length();
         isBeingRead = false;
@@ -115,6 +116,11 @@ public final class RawValue {
         } catch (RdbDamageException e) {
             throw e.withLocation(describePosition());
         }
+    }
+
+    /** As {@link ConvertedValue#slowRestoreBytes}, but for any type, and without reading the value again. */
+    public boolean mayBeSlowToRestore() {
+        return window.cost().bytesIfWorthSplitting() > 0;
     }
 
     /** Whether its bytes can be written at once; if not, they are read from the snapshot once more. */

@@ -46,6 +46,8 @@ final class RdbWindow {
 
     private int checksumIndex;
 
+    private final RestoreCost cost = new RestoreCost();
+
     /** @param computesChecksum whether the checksum of all bytes is wanted */
     RdbWindow(SnapshotBytes snapshot, int size, boolean computesChecksum) {
         if (size < MIN_BYTES) {
@@ -71,6 +73,11 @@ final class RdbWindow {
     /** The buffer, which must not be changed. */
     byte[] data() {
         return buffer;
+    }
+
+    /** Adds up the strings that are skipped. */
+    RestoreCost cost() {
+        return cost;
     }
 
     int index() {
@@ -166,16 +173,19 @@ final class RdbWindow {
     void skipString(long maxLength) throws IOException, InterruptedException {
         int first = readUnsignedByte();
         if (first >>> 6 != 3) {
-            skip(bounded(requireNonNegative(readLength(first)), maxLength));
+            long length = bounded(requireNonNegative(readLength(first)), maxLength);
+            cost.addString(length);
+            skip(length);
             return;
         }
         switch (first & 0x3f) {
-            case 0 -> skip(1);
-            case 1 -> skip(2);
-            case 2 -> skip(4);
+            case 0, 1, 2 -> {
+                cost.addString(0);
+                skip(1L << (first & 0x3f));
+            }
             case 3 -> {
                 long compressed = readCount();
-                readCount();
+                cost.addString(readCount());
                 skip(bounded(compressed, maxLength));
             }
             default -> {

@@ -72,6 +72,11 @@ public final class RestorePayload {
         return length(to - from);
     }
 
+    /** How much of the value has been written, from 0 to 1. */
+    public double writtenFraction() {
+        return (double) (position - from) / (to - from);
+    }
+
     /**
      * Appends the next chunk of the payload. Blocks until the snapshot has at least one more byte.
      *

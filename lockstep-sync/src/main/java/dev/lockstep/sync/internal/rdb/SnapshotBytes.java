@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.rdb;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.function.LongConsumer;
 
 /** Random access to the bytes of an RDB snapshot that may still be arriving. Thread-safe. */
 public interface SnapshotBytes {
@@ -39,14 +40,27 @@ public interface SnapshotBytes {
         };
     }
 
+    /** A view that reports the position of each read. */
+    default SnapshotBytes observed(LongConsumer positions) {
+        return (position, into) -> {
+            positions.accept(position);
+            return read(position, into);
+        };
+    }
+
     /** Bytes in memory, which are not copied. */
     static SnapshotBytes of(byte[] data, int from, int to) {
+        return of(ByteBuffer.wrap(data, from, to - from));
+    }
+
+    /** The remaining bytes of a buffer, which is neither copied nor changed. */
+    static SnapshotBytes of(ByteBuffer data) {
         return (position, into) -> {
-            if (position >= to - from) {
+            if (position >= data.remaining()) {
                 return -1;
             }
-            int length = (int) Math.min(into.remaining(), to - from - position);
-            into.put(data, from + (int) position, length);
+            int length = (int) Math.min(into.remaining(), data.remaining() - position);
+            into.put(data.slice(data.position() + (int) position, length));
             return length;
         };
     }

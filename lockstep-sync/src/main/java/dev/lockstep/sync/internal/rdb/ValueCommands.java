@@ -25,6 +25,7 @@ final class ValueCommands {
     private final List<byte[]> pendingArguments = new ArrayList<>();
     private final List<List<byte[]>> expiries = new ArrayList<>();
     private long pendingBytes;
+    private long persistentElements;
 
     ValueCommands(StoredValue value, byte[] key, long maxArgumentBytes, ConvertedValue.CommandSink commands) {
         this.value = value;
@@ -61,12 +62,19 @@ final class ValueCommands {
                         ascii(isHash ? "FIELDS" : "MEMBERS"),
                         ascii("1"),
                         member));
+            } else {
+                persistentElements++;
             }
             if (pendingArguments.size() >= MAX_ARGUMENTS || pendingBytes >= MAX_COMMAND_BYTES) {
                 send(addCommand);
             }
         });
         send(addCommand);
+    }
+
+    /** How many elements without an expiry time have been emitted. */
+    long persistentElements() {
+        return persistentElements;
     }
 
     private String addCommand() {
@@ -144,6 +152,7 @@ final class ValueCommands {
             if ((flags & FLAG_DELETED) == 0) {
                 message.forEach(this::addArgument);
                 send("XADD");
+                persistentElements++;
             }
         }
     }

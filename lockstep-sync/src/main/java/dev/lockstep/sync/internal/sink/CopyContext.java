@@ -16,10 +16,13 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.KeySlot;
 import java.security.SecureRandom;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -38,6 +41,7 @@ public final class CopyContext {
     private final LongSupplier nanoClock;
     private final LongSupplier wallClockMillis;
     private final FunctionLibraries libraries = new FunctionLibraries();
+    private final Map<Integer, Lock> largeValueLocks = new ConcurrentHashMap<>();
     private final KeyChangeNotifier changedKeys = new KeyChangeNotifier();
     private final RepairRequests repairRequests = new RepairRequests();
     private final LargeKeyFailures largeKeyFailures = new LargeKeyFailures();
@@ -168,6 +172,11 @@ public final class CopyContext {
 
     public FunctionLibraries libraries() {
         return libraries;
+    }
+
+    /** Guards the temporary key in which a source slot's large values are built. Two shards write a slot while it moves. */
+    public Lock largeValueLock(int sourceSlot) {
+        return largeValueLocks.computeIfAbsent(sourceSlot, slot -> new ReentrantLock());
     }
 
     /** Creates an unbounded set, for keys that occur in the replication stream. */
