@@ -65,7 +65,7 @@ public final class BackupSource implements AutoCloseable {
     }
 
     PsyncSourceFactory newPsyncSources(Clock clock) {
-        return new PsyncSourceFactory(replicationAccess, options.psyncName, clock::millis);
+        return new PsyncSourceFactory(replicationAccess, options.psyncName, nanoClock, clock::millis);
     }
 
     /** Creates the resolver that finds the standard names of commands renamed with {@code rename-command}. */

@@ -140,7 +140,7 @@ final class RecorderGroup {
                         shardNumber,
                         run,
                         (spool, listener) -> sources.create(shard.name(), spool, listener),
-                        sources.pollPrimary(shard.name(), System::nanoTime),
+                        sources.pollPrimary(shard.name()),
                         () -> sources.hasSlots(shard.name()))
                 .start();
     }
