@@ -26,6 +26,8 @@ import io.netty.util.concurrent.DefaultThreadFactory;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
@@ -114,18 +116,29 @@ public final class Proxy implements AutoCloseable {
         if (deployment.mode() != Deployment.Mode.STANDALONE) {
             return deployment;
         }
-        try (RedisClient client = RedisClient.create(
-                threads.resources(), deployment.dataNode(deployment.seeds().get(0)))) {
+        NodeAddress first = deployment.seeds().get(0);
+        NodeAddress primaryOfFirst = primaryOf(first, deployment, threads);
+        if (primaryOfFirst.equals(first)) {
+            return deployment;
+        }
+        // The first address may lead to another deployment's replica.
+        List<NodeAddress> named = deployment.seeds().stream()
+                .map(seed -> seed.equals(first) ? primaryOfFirst : primaryOf(seed, deployment, threads))
+                .toList();
+        NodeAddress primary =
+                Collections.max(named, Comparator.comparingInt(each -> Collections.frequency(named, each)));
+        return deployment.toBuilder().seeds(List.of(primary)).build();
+    }
+
+    /** The node itself unless it is a connected replica. */
+    private static NodeAddress primaryOf(NodeAddress node, Deployment deployment, NetworkThreads threads) {
+        try (RedisClient client = RedisClient.create(threads.resources(), deployment.dataNode(node))) {
             client.setOptions(deployment.clientOptions());
             ReplicationInfo info = ReplicationInfo.parse(client.connect().sync().info("replication"));
             NodeAddress primary = info.linkUp() ? info.primary() : null;
-            return primary == null
-                    ? deployment
-                    : deployment.toBuilder()
-                            .seeds(List.of(deployment.addressTranslation().apply(primary)))
-                            .build();
+            return primary == null ? node : deployment.addressTranslation().apply(primary);
         } catch (RedisException | IllegalArgumentException e) {
-            return deployment; // the discovery retries, and explains the failure
+            return node; // the discovery retries, and explains the failure
         }
     }
 

@@ -33,6 +33,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.event.Level;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -80,7 +81,6 @@ public final class SyncCommand implements Callable<Integer> {
             "--spool-size",
             "--ignore-source-memory",
             "--accept-loss",
-            "--pin-target",
             "--way",
             "--psync-command",
             "--psync-command-at",
@@ -326,6 +326,10 @@ public final class SyncCommand implements Callable<Integer> {
 
     private int load(Output output) throws Exception {
         common.rejectOptions(DEPLOYMENT_ONLY_OPTIONS, "files, which are loaded once; leave it out");
+        if (pinTarget) { // the systemd unit passes it whatever the source is
+            output.event(Level.WARN, "--pin-target has no effect on files, which are loaded once");
+            pinTarget = false;
+        }
         Load load = common.validate(() -> Load.from(deployments.files().toArray(Path[]::new))
                 .to(deployments.to())
                 .with(this::applyOptions)

@@ -402,7 +402,9 @@ public final class RunningCopy implements AutoCloseable {
         }
         finished = false;
         try (TargetNode metadataNode = context.connectToRecords()) {
-            CopyLiveness.markFinished(metadataNode.connection(), context.metadataKeys(), context.options().member);
+            if (context.lease().hasOwnDataId(metadataNode.connection())) {
+                CopyLiveness.markFinished(metadataNode.connection(), context.metadataKeys(), context.options().member);
+            }
         } catch (RetryLaterException | OperatorNeededException e) {
             LOG.warn(
                     "The end of the copy could not be recorded, so a backup of the target will report it as stopped: {}",

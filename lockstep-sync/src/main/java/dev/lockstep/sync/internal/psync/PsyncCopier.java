@@ -64,7 +64,8 @@ public final class PsyncCopier implements SourceCopier {
         this.abandonment = abandonment;
         this.context = context;
         this.events = events;
-        this.psync = new PsyncSourceFactory(source, context.options().psyncName, context::nowNanos, context.wallClockMillis());
+        this.psync = new PsyncSourceFactory(
+                source, context.options().psyncName, context::nowNanos, context.wallClockMillis());
         this.spoolRoot = context.options()
                 .spoolFolder(source.deployment(), context.target().deployment());
         this.supervisor = new ShardSupervisor(this, source, context);
@@ -155,9 +156,7 @@ public final class PsyncCopier implements SourceCopier {
         maxShardNumber = Math.max(maxShardNumber, number);
         Spool spool = Spool.open(spoolOf(number), SpoolLimits.of(context.options().maxSpoolBytes));
         ShardReceiver receiver = new ShardReceiver(
-                spool,
-                psync.pollPrimary(shard.name()),
-                listener -> psync.create(shard.name(), spool, listener));
+                spool, psync.pollPrimary(shard.name()), listener -> psync.create(shard.name(), spool, listener));
         ShardCopy copy = new ShardCopy(
                 number,
                 shard.name(),

@@ -110,7 +110,10 @@ public final class CopyOptions implements Cloneable {
 
     /** The file of {@link TargetPin}. It is outside {@link #spoolFolder}, so that it outlasts a change of the source's URI. */
     Path pinFile(Deployment target) {
-        return spoolRoot.resolve(fileName(DeploymentIdentity.configuredAddress(target)) + ".pin");
+        Deployment sorted = target.toBuilder()
+                .seeds(target.seeds().stream().sorted().toList())
+                .build();
+        return spoolRoot.resolve(fileName(DeploymentIdentity.configuredAddress(sorted)) + ".pin");
     }
 
     private String fileName(String addresses) {

@@ -82,9 +82,9 @@ record TargetIdentity(Set<String> ids) {
         Set<String> all = new HashSet<>(ids);
         CopyRegistry.Listing listing = CopyRegistry.Listing.of(replies.get(0), null);
         for (String name : listing.otherNames(keys)) {
-            all.add("copy " + name + ":"
-                    + Integer.toHexString(
-                            String.valueOf(listing.entries().get(name)).hashCode()));
+            String epoch =
+                    node.call("GET", new MetadataKeys(name).leaseEpochKey()).string();
+            add(all, "copy " + name + " ", Long.toString(dataIdOf(epoch)));
         }
         replies.stream().skip(1).forEach(epoch -> add(all, DATA, Long.toString(dataIdOf(epoch.string()))));
         return new TargetIdentity(all);
@@ -108,8 +108,9 @@ record TargetIdentity(Set<String> ids) {
                 .min();
     }
 
+    /** Servers that hide all their IDs cannot be told apart. */
     boolean matches(TargetIdentity other) {
-        return !Collections.disjoint(ids, other.ids);
+        return ids.equals(other.ids) || !Collections.disjoint(ids, other.ids);
     }
 
     /** Whether the deployment has any key besides the metadata of copies. If not, a copy can destroy nothing there. */

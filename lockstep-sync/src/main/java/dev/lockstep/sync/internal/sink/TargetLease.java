@@ -213,6 +213,11 @@ public final class TargetLease {
             holder = reacquire(node);
         }
         if (!owner.equals(holder)) {
+            if (!hasOwnDataId(node) && !knownServers.matches(TargetIdentity.ofServers(node, target.isSharded()))) {
+                stopIfRejected(
+                        node
+                                + " does not know of this copy, and is the target of another one; expected the server that was copied to so far. Check where the target's address leads");
+            }
             lostReason = "This process no longer copies to the target: " + (holder == null ? "a later one" : holder)
                     + " does, since this one stood still, or was cut off, for longer than its lease";
             throwIfLost();
@@ -220,6 +225,12 @@ public final class TargetLease {
         node.call("PEXPIRE", leaseKey, LEASE_MILLIS);
         stopIfRejected(membership.recheck(node));
         registry.restoreEntry(node);
+    }
+
+    /** Whether the node has the data in which this process took the lease. */
+    public boolean hasOwnDataId(ServerConnection node) throws RetryLaterException, InterruptedException {
+        return TargetIdentity.dataIdOf(node.call("GET", epochKey).string())
+                == epoch / TargetIdentity.EPOCHS_PER_DATA_ID;
     }
 
     /** Tries to take the missing lease, and returns its holder. */

@@ -109,6 +109,9 @@ public final class TargetPin {
     /** Writes the file from now on. Called once the copy has accepted its target, so that a refused start pins nothing. */
     public synchronized void activate() {
         active = options.pinsTarget;
+        if (active && pinned == null) {
+            LOG.info("The target has no pin yet under these addresses. It is pinned in {}", file);
+        }
         save();
     }
 

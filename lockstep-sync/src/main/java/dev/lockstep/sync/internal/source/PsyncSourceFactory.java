@@ -22,15 +22,16 @@ public final class PsyncSourceFactory {
 
     private final ServerAccess source;
     private final SourceSettings settings;
-private final LongSupplier nanoClock;
+    private final LongSupplier nanoClock;
 
     /** Shared by all shards, so that their socket reads are batched together. */
     private final ServerLinkOpener opener;
 
     /** @param psync the name of PSYNC at each node, since a managed service may have renamed it */
-    public PsyncSourceFactory(ServerAccess source, PsyncName psync, LongSupplier nanoClock, LongSupplier wallClockMillis) {
+    public PsyncSourceFactory(
+            ServerAccess source, PsyncName psync, LongSupplier nanoClock, LongSupplier wallClockMillis) {
         this.source = source;
-this.nanoClock = nanoClock;
+        this.nanoClock = nanoClock;
         this.opener = source.opener();
         this.settings = SourceSettings.of(
                 "lockstep-sync", source.deployment().mode() == Deployment.Mode.SENTINEL, wallClockMillis, psync);

@@ -12,6 +12,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /**
  * Decides which deployment a watcher follows if its addresses lead to several, as when an IP address has been reused. Only that
@@ -22,7 +23,8 @@ public final class DeploymentSelector {
 
     /* Related member lists form a group. The selected group is:
      *
-     * 1. Until a primary is verified, the one at which most seeds answer; at a tie, that of the first seed.
+     * 1. Until a primary is verified, the one at which most seeds answer; at a tie, that of the first seed, unless its
+     * sentinels seem to have lost their state.
      *
      * 2. Afterwards, the one that shares most IDs with what the selected group has listed so far. So the identity survives the
      * replacement of all servers, one after another.
@@ -63,6 +65,14 @@ public final class DeploymentSelector {
 
         boolean isBlank() {
             return lists.stream().allMatch(list -> list.stage() == MemberList.Stage.BLANK);
+        }
+
+        boolean isCluster() {
+            return lists.stream().anyMatch(list -> list.primary() == null);
+        }
+
+        boolean isUnformed() {
+            return lists.stream().allMatch(list -> list.stage() == MemberList.Stage.UNFORMED);
         }
 
         long countShared(Set<String> otherIds) {
@@ -123,6 +133,9 @@ public final class DeploymentSelector {
         strays = Group.of(seen.lists().stream()
                 .filter(list -> !selected.addresses.contains(list.reporter()))
                 .toList());
+        if (selected.isCluster()) {
+            knownIds.clear(); // each node lists all others, and one that was removed may keep its ID in another cluster
+        }
         knownIds.addAll(selected.ids);
         knownIds.removeAll(strays.ids);
         if (answering) {
@@ -172,10 +185,14 @@ public final class DeploymentSelector {
 
     /** Rule 1. */
     private Group elect(List<Group> groups, Predicate<Group> isCandidate) {
+        boolean anyJoined = groups.stream()
+                .flatMap(group -> group.lists.stream())
+                .anyMatch(list -> list.stage() == MemberList.Stage.JOINED);
         return groups.stream()
                 .filter(isCandidate)
                 .min(Comparator.comparing(Group::isBlank)
                         .thenComparingLong(group -> -countSeeds(group))
+                        .thenComparing(group -> anyJoined && group.isUnformed())
                         .thenComparingLong(this::firstSeedIndex)
                         .thenComparingLong(group -> -fallbackSeeds.stream()
                                 .filter(group.addresses::contains)
@@ -183,8 +200,16 @@ public final class DeploymentSelector {
                 .orElse(Group.NONE);
     }
 
+    /** Sentinels that have each started with a primary of their own do not vote together. */
     private long countSeeds(Group group) {
-        return seeds.stream().filter(group.addresses::contains).count();
+        boolean unformed = group.isUnformed();
+        return group.lists.stream()
+                .filter(list -> seeds.contains(list.reporter()))
+                .collect(Collectors.groupingBy(
+                        list -> unformed ? String.valueOf(list.primary()) : "", Collectors.counting()))
+                .values()
+                .stream()
+                .reduce(0L, Math::max);
     }
 
     private boolean hasMostSeeds(Group group) {
@@ -212,8 +237,10 @@ public final class DeploymentSelector {
     private void warnOfStrays(List<Group> groups) {
         warnedStrays.removeAll(selected.addresses);
         for (Group group : groups) {
-            if (!group.equals(selected) && warnedStrays.addAll(group.addresses)) {
-                boolean tied = !committed && !group.isBlank() && countSeeds(group) == countSeeds(selected);
+            if (!group.equals(selected) && !group.isBlank() && warnedStrays.addAll(group.addresses)) {
+                boolean tied = !committed
+                        && firstSeedIndex(selected) < firstSeedIndex(group)
+                        && countSeeds(group) == countSeeds(selected);
                 warnings.accept("another deployment answers at " + group.addresses + ", and is ignored"
                         + (tied
                                 ? ". Both have as many addresses in the URI, so the first is followed, at "
@@ -241,7 +268,16 @@ public final class DeploymentSelector {
 
     /** The addresses at which sentinels or cluster nodes of other deployments answer, in order. */
     public List<NodeAddress> strays() {
-        return List.copyOf(strays.addresses);
+        return strays.lists.stream()
+                .filter(list -> list.stage() != MemberList.Stage.BLANK)
+                .map(MemberList::reporter)
+                .sorted()
+                .toList();
+    }
+
+    /** The strays, and the sentinels that have reached no server by which their deployment could be told. */
+    public Set<NodeAddress> ignored() {
+        return Set.copyOf(strays.addresses);
     }
 
     /** Whether only another deployment has listed the server with this ID. */

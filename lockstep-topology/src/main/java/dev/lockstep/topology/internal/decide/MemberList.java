@@ -1,7 +1,6 @@
 package dev.lockstep.topology.internal.decide;
 
 import dev.lockstep.topology.NodeAddress;
-import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -17,6 +16,9 @@ import org.jspecify.annotations.Nullable;
  */
 public record MemberList(
         NodeAddress reporter, Set<String> ids, @Nullable NodeAddress primary, List<NodeAddress> replicas, Stage stage) {
+
+    /** Begins the ID of a sentinel that another one lists. */
+    public static final String PEER_PREFIX = "peer ";
 
     /** How much of a deployment the reporter knows. */
     public enum Stage {
@@ -47,10 +49,18 @@ public record MemberList(
 
     /** Whether two current lists describe one deployment. */
     boolean isRelatedTo(MemberList other) {
-        return !Collections.disjoint(ids, other.ids)
+        return sharesMembersWith(other)
                 || monitorsNodeOf(other)
                 || other.monitorsNodeOf(this)
                 || (stage == Stage.UNFORMED && other.stage == Stage.UNFORMED);
+    }
+
+    /** One data node does not join two formed deployments: it may have moved from one to the other, or have a reused address. */
+    private boolean sharesMembersWith(MemberList other) {
+        List<String> shared = ids.stream().filter(other.ids::contains).limit(2).toList();
+        boolean bothFormed =
+                stage == Stage.JOINED && other.stage == Stage.JOINED && Math.min(ids.size(), other.ids.size()) > 2;
+        return shared.size() == 1 ? !bothFormed || shared.get(0).startsWith(PEER_PREFIX) : !shared.isEmpty();
     }
 
     /** Sentinels list dead replicas for ever, so a replica's address counts only for a sentinel that has nothing better to show. */

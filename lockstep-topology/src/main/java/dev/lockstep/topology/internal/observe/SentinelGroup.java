@@ -79,7 +79,7 @@ final class SentinelGroup {
         boolean allAnswer = lists.size() == probes.size() && dataNodes.stream().allMatch(NodeProbe::isReachable);
         boolean switched = selector.update(
                 new DeploymentSelector.Observations(lists, runIds, allAnswer, allAttempted()), nowNanos);
-        ignored.addAll(selector.strays());
+        ignored.addAll(selector.ignored());
         if (switched) {
             probes.keySet().forEach(membership::forget);
         }
@@ -284,7 +284,10 @@ final class SentinelGroup {
     }
 
     List<SentinelView> views() {
-        return probes().stream()
+        Set<NodeAddress> blank = new HashSet<>(selector.ignored());
+        selector.strays().forEach(blank::remove);
+        return probes.values().stream()
+                .filter(probe -> !ignored.contains(probe.address()) || blank.contains(probe.address()))
                 .map(SentinelProbe::view)
                 .sorted(Comparator.comparing(SentinelView::address))
                 .toList();

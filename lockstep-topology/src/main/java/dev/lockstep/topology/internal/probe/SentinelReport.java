@@ -45,7 +45,7 @@ public record SentinelReport(
      */
     public MemberList members(NodeAddress reporter) {
         Set<String> ids = new HashSet<>(runIds);
-        otherSentinels.forEach((peerId, address) -> ids.add("peer " + peerId + " " + address));
+        otherSentinels.forEach((peerId, address) -> ids.add(MemberList.PEER_PREFIX + peerId + " " + address));
         if (id != null) {
             ids.add("self " + id + " " + namedPrimary.primary());
         } else if (ids.isEmpty()) {

@@ -94,6 +94,36 @@ class DeploymentSelectorTest {
         assertThat(warnings).singleElement().asString().contains("at [c:1]", "the first is followed, at [b:1]");
     }
 
+    private static MemberList node(String host, String... ids) {
+        return new MemberList(at(host), Set.of(ids), null, List.of(), MemberList.Stage.JOINED);
+    }
+
+    @Test
+    void a_node_that_has_moved_to_another_cluster_does_not_lead_there() {
+        switchesAt(node("a", "1", "2", "3", "moved"));
+        switchesAt(node("a", "1", "2", "3"));
+
+        assertThat(switchesAt(node("c", "7", "8", "moved"))).isFalse();
+        assertThat(selector.strays()).containsExactly(at("c"));
+    }
+
+    @Test
+    void one_data_node_in_common_does_not_join_two_groups() {
+        switchesAt(sentinel("a", "our-a", "p", Set.of("our-run", "their-run"), "our-c@c"), ours("b"), theirs("c"));
+
+        assertThat(selector.strays()).containsExactly(at("c"));
+    }
+
+    @Test
+    void sentinels_that_have_lost_their_state_do_not_outvote_the_group() {
+        switchesAt(
+                new MemberList(at("a"), Set.of("1"), at("own-a"), List.of(), MemberList.Stage.UNFORMED),
+                new MemberList(at("b"), Set.of("2"), at("own-b"), List.of(), MemberList.Stage.UNFORMED),
+                ours("c"));
+
+        assertThat(selector.strays()).containsExactly(at("a"), at("b"));
+    }
+
     @Test
     void fallback_seeds_decide_if_no_seed_answers() {
         List.of("d", "e", "f").forEach(host -> selector.addFallbackSeed(at(host)));
@@ -107,7 +137,8 @@ class DeploymentSelectorTest {
         MemberList blank = sentinel("a", "new", "nowhere", Set.of());
         switchesAt(blank, ours("b"));
 
-        assertThat(selector.strays()).containsExactly(at("a"));
+        assertThat(selector.strays()).isEmpty();
+        assertThat(selector.ignored()).containsExactly(at("a"));
         assertThat(switchesAfterSilenceAt(sentinel("c", "newer", "nowhere", Set.of())))
                 .isFalse();
     }
