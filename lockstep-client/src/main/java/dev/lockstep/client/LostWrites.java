@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 public record LostWrites(String shard, String history, List<Write> writes, long forgotten, boolean confirmedToo) {
 
     /** The leading words of a key, such as {@code spring:session:sessions:}. What follows may be a secret. */
-    private static final Pattern NAMESPACE = Pattern.compile("^(?:[A-Za-z_.-]{0,12}:){1,4}");
+    private static final Pattern NAMESPACE = Pattern.compile("^[A-Za-z]?[a-z_.-]{0,11}:(?:[a-z_.-]{0,8}:){0,3}");
 
     private static final int SHOWN_CHARACTERS = 4;
 

@@ -27,6 +27,9 @@ class LostWritesTest {
         "spring:session:sessions:3f2b8c1e-7a44-4d09-b6c5-91e0d27a5f68, spring:session:sessions:3f2b…",
         "sess:9fK2mQ7xLp0aZr4T:data, sess:9fK2…",
         "qwhzkdmvnxplrtsbcfgy:data, qwhz…",
+        "sess:AbCdEfGhIjKl:data, sess:AbCd…",
+        "sess:abcdefghijkl:data, sess:abcd…",
+        "AbCdEfGhIjKl:data, AbCd…",
         "otp:493817, otp:493…",
         "user:42, user:42"
     })
