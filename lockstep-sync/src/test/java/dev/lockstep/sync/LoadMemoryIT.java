@@ -134,6 +134,32 @@ class LoadMemoryIT {
     }
 
     @Test
+    void theBacklogGetsTheUncompressedPiecesOfAnOversizedValue() throws Exception {
+        assumeTrue(Releases.knows(target, "PEXPIRETIME"), "before Redis 7.0 a backlog has its full size at once");
+        server.command(
+                "EVAL", "for i = 1, 40000 do redis.call('RPUSH', 'list', string.rep(redis.sha1hex(i), 10)) end", "0");
+        Load load = loadOfSnapshot(Existing.WIPE).requireFit(true);
+        server.command("FLUSHALL");
+        server.command("CONFIG", "SET", "repl-backlog-size", "100mb", "repl-diskless-sync-delay", "0");
+        server.command("CONFIG", "SET", "proto-max-bulk-len", "1mb");
+        try (LocalDeployment replica = LocalRedis.standalone().start()) {
+            replica.primary().command("REPLICAOF", "127.0.0.1", "" + server.port());
+            Awaitility.await()
+                    .atMost(RunningBackup.BOUND)
+                    .until(() -> String.valueOf(server.command("INFO")).contains("state=online"));
+            server.command("SET", "old", "1");
+
+            limit(30 << 20);
+            assertThatThrownBy(load::run).hasMessageContaining("repl-backlog-size");
+            assertThat(server.command("GET", "old")).isEqualTo("1");
+
+            limit(50 << 20);
+            load.run();
+            assertThat(server.command("LLEN", "list")).isEqualTo(40_000L);
+        }
+    }
+
+    @Test
     void aDoubtIsARefusalOnRequest() throws Exception {
         Load load = loadOf(Existing.WIPE, repeated(10_000, "SET page:# $"));
         load.run();

@@ -2,6 +2,7 @@ package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -12,6 +13,7 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
@@ -229,5 +231,104 @@ class NonBlockingWritesIT {
             Copies.awaitInStep(sync, BOUND);
             assertEqual();
         }
+    }
+
+    @Test
+    void aHashOfExpiringFieldsThatLosesItsFirstPiecesIsNotPublished() throws Exception {
+        assumeTrue(Releases.knows(source, "HEXPIRE"));
+        eval(source, """
+                for i = 1, 35000 do
+                  redis.call('HSET', 'a', i, i) redis.call('HEXPIRE', 'a', 3600, 'FIELDS', 1, i)
+                end
+                redis.call('COPY', 'a', 'b')""");
+        try (Sync sync = copy().bytesPerSecond(1_500_000).start()) {
+            String delete = "local part = redis.call('KEYS', '*:part')[1] return part and redis.call('DEL', part)";
+            await().atMost(BOUND).until(() -> target.primary().command("EVAL", delete, "0") != null);
+            Copies.awaitInStep(sync, BOUND);
+
+            assertThat(target.primary().command("HLEN", "a")).isEqualTo(35_000L);
+            assertThat(target.primary().command("HLEN", "b")).isEqualTo(35_000L);
+            assertThat(restores(target.primary())).isOne();
+        }
+    }
+
+    @Test
+    void aTargetThatFillsUpDuringThePiecesGetsARestore() throws Exception {
+        fill(source, "rank");
+        // The old value appears after the check for memory, so only the error can cause the fallback.
+        List<String> warnings = new CopyOnWriteArrayList<>();
+        try (Sync sync = copy().bytesPerSecond(300_000)
+                .listener(Releases.collecting(warnings))
+                .start()) {
+            await().atMost(BOUND).until(() -> !((List<?>) target.primary().command("KEYS", "*:part")).isEmpty());
+            long maxBytes =
+                    counter(target.primary(), "used_memory:") + counter(source.primary(), "used_memory:") + (4 << 20);
+            target.primary().command("SETRANGE", "rank", "" + (9 << 20), "x");
+            target.primary().command("CONFIG", "SET", "maxmemory", "" + maxBytes);
+            Copies.awaitInStep(sync, BOUND);
+
+            assertThat(warnings).anyMatch(warning -> warning.contains("lacks the memory for the pieces"));
+        }
+        assertEqual();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"all", "keep", "include", "map"})
+    void aStandbysBackupRestoresPiecesOutsideDatabaseZero(String option, @TempDir Path archive) throws Exception {
+        fill(source, "rank");
+        source.primary().command("MOVE", "rank", "1");
+        try (LocalDeployment standby = LocalRedis.standalone().start();
+                RunningBackup backup = new RunningBackup(RunningBackup.of(standby, archive), archive)) {
+            backup.awaitMoment();
+            Copies.inStep(Copies.slow(source, standby, folder), BOUND).close();
+            backup.awaitMoment();
+        }
+
+        Restore.latest(archive)
+                .to(Deployment.parse(Copies.slow(target.uri())))
+                .with(settings -> switch (option) {
+                    case "keep" -> settings.existing(Existing.KEEP);
+                    case "include" -> settings.include("rank");
+                    case "map" -> settings.mapPrefix("old:", "new:");
+                    default -> settings;
+                })
+                .run();
+
+        assertEqual();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aSecondCopyKeepsTheOldValueUntilItHasTheNewOne(boolean isMapped, @TempDir Path spool) throws Exception {
+        fill(source, "a:next");
+        source.primary().command("ZADD", "a:rank", "1", "old");
+        try (LocalDeployment middle = LocalRedis.standalone().start();
+                Sync first = Copies.inStep(Copies.slow(source, middle, spool), BOUND)) {
+            SyncSettings settings = Copies.slow(middle, target, folder).exclude("a:next");
+            try (Sync second = Copies.inStep(isMapped ? settings.mapPrefix("a:", "b:") : settings, BOUND)) {
+                eval(source, "redis.call('RESTORE', 'a:rank', 3600000, redis.call('DUMP', 'a:next'), 'REPLACE')");
+                Set<Object> sizes = new HashSet<>();
+                await().atMost(BOUND).pollInterval(Duration.ofMillis(2)).until(() -> {
+                    sizes.add(target.primary().command("ZCARD", isMapped ? "b:rank" : "a:rank"));
+                    return sizes.contains(MEMBERS);
+                });
+
+                assertThat(sizes).isSubsetOf(1L, MEMBERS);
+                Copies.awaitInStep(first, BOUND);
+                Copies.awaitInStep(second, BOUND);
+            }
+        }
+    }
+
+    @Test
+    void mostSmallValuesOverwriteWithOneCommand() throws Exception {
+        String script = "for i = 1, 10000 do redis.call('HSET', 'h' .. i, 'f', %1$d) redis.call('SET', i, %1$d) end";
+        eval(source, script.formatted(1));
+        eval(target, script.formatted(2));
+
+        Copies.inStep(copy().existing(Existing.REPLACE), BOUND).close();
+
+        assertThat(counter(target.primary(), "cmdstat_unlink:calls=")).isLessThan(5_100);
+        assertEqual();
     }
 }

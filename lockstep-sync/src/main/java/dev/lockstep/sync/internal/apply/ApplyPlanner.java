@@ -53,6 +53,9 @@ public final class ApplyPlanner {
     private static final Set<ReplicatedCommand> FIELD_EXPIRY_COMMANDS =
             Set.of(ReplicatedCommand.HPEXPIREAT, ReplicatedCommand.HSETEX);
 
+    /** What an upstream copy may run on a temporary key in the transaction that renames it. */
+    private static final Set<String> FINISHING_COMMANDS = Set.of("PEXPIREAT", "HDEL", "SREM");
+
     private static final byte[] METADATA_PREFIX = MetadataKeys.prefixBytes();
     private static final int XCLAIM_FIRST_ID_INDEX = 5;
 
@@ -168,6 +171,9 @@ public final class ApplyPlanner {
         ApplyPlan build(long sentAtMillis) throws RetryLaterException, InterruptedException {
             for (int i = 0; i < unit.commandCount(); i++) {
                 database = unit.database(i);
+                if (unlinksForUpstreamValue(i)) {
+                    continue; // the old value stays until the key is copied again
+                }
                 if (renamesFromMetadataKey(unit.command(i)) || computesFromMetadataKeys(unit.command(i))) {
                     recopyKeysOrStop(
                             unit.command(i), unit.command(i).name() + " takes its value from a key that is not copied");
@@ -190,6 +196,21 @@ public final class ApplyPlanner {
             }
             endSlotLocalStep();
             return new ApplyPlan(steps.size() == 1 ? List.of(steps.get(0)) : steps);
+        }
+
+        /** Whether this is the UNLINK with which {@link LargeValueWriter} in an upstream copy begins to publish a value. */
+        private boolean unlinksForUpstreamValue(int index) {
+            RespCommand unlink = unit.command(index);
+            if (unlink.argCount() != 2 || !unlink.argEquals(0, "UNLINK")) {
+                return false;
+            }
+            for (int i = index + 1; i < unit.commandCount() && unit.database(i) == database; i++) {
+                RespCommand next = unit.command(i);
+                if (!FINISHING_COMMANDS.contains(next.name()) || !next.argStartsWith(1, METADATA_PREFIX)) {
+                    return renamesFromMetadataKey(next) && next.view(2).equals(unlink.view(1));
+                }
+            }
+            return false;
         }
 
         /**

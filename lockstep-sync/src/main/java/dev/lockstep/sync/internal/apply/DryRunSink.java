@@ -13,7 +13,8 @@ import java.io.IOException;
 public interface DryRunSink {
 
     /** Called for each key of a snapshot. */
-    void onSnapshotValue(int slot, int database, byte[] key, ConvertedValue value, long expireAtMillis)
+    void onSnapshotValue(
+            int slot, int database, byte[] key, ConvertedValue value, long expireAtMillis, boolean needsPieces)
             throws IOException, RetryLaterException, InterruptedException;
 
     /**

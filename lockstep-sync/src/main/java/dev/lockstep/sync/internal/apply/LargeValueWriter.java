@@ -4,7 +4,6 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.KeySelection;
-import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.ErrorReplyException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
@@ -21,8 +20,8 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.sink.SlotRouting;
 import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.KeySlot;
-import io.netty.buffer.ByteBuf;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -31,7 +30,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
@@ -57,6 +55,18 @@ public final class LargeValueWriter {
     private static final long MIN_LIMIT_BYTES = 1 << 20;
 
     private static final int RESTORE_PAYLOAD_INDEX = 3;
+
+    private static final int LAZY_FREE_POLL_MILLIS = 10;
+    private static final int MAX_LAZY_FREE_POLLS = 500;
+
+    /**
+     * An extra element without a TTL, which a value with expiring elements has until it is renamed. The length of such a value cannot
+     * reveal an eviction, but the loss of this element does.
+     */
+    private static final byte[] MARKER = ascii("lockstep:incomplete:6f1d0c52b7e94a38");
+
+    private static final String BACKLOG_OBSTACLE =
+            "it may lack the memory for the pieces in its replication backlog. Raise its maxmemory";
 
     private final SlotRouting routing;
     private final KeySelection selection;
@@ -176,13 +186,18 @@ public final class LargeValueWriter {
 
     /** As the other overload, with a transaction of its own. */
     boolean put(Write write, ValueProgress progress) throws IOException, RetryLaterException, InterruptedException {
-        return put(write, progress, commands -> rename(write.key(), commands));
+        boolean[] isRenamed = {false};
+        if (put(write, progress, commands -> isRenamed[0] = rename(write.key(), commands)) && !isRenamed[0]) {
+            fallBackOrThrow(
+                    write, valueLost(routing.nodeOf(KeySlot.of(write.key().name()))));
+        }
+        return isRenamed[0];
     }
 
     /**
      * Builds a value, and has it renamed into place.
      *
-     * @return false if the key is unchanged, and the caller must send a RESTORE after all
+     * @return false if the caller must send a RESTORE after all
      * @throws OperatorNeededException if the value can be written in neither way
      */
     boolean put(Write write, ValueProgress progress, Publisher publisher)
@@ -203,6 +218,10 @@ public final class LargeValueWriter {
             List<RespCommand> commands = new ArrayList<>();
             commands.add(RespCommand.of(ascii("UNLINK"), key)); // RENAME would free the old value while clients wait
             byte[] tempName = ascii(tempKey.name(selection.metadataKeys()));
+            if (write.value().mayHaveExpiringElements()) {
+                commands.add(RespCommand.of(
+                        ascii(write.value().family() == RdbType.Family.HASH ? "HDEL" : "SREM"), tempName, MARKER));
+            }
             if (write.expireAtMillis() >= 0) {
                 // After the RENAME it would look like the renewal of a key that had expired, which causes a repair.
                 commands.add(
@@ -229,14 +248,24 @@ public final class LargeValueWriter {
             return "it refuses one of MULTI, EXEC, UNLINK, RENAME, HDEL and PEXPIREAT. Permit these";
         }
         if (admission != null && !admission.allowsPieces()) {
-            return "it may lack the memory for the pieces in its replication backlog. Raise its maxmemory";
+            return BACKLOG_OBSTACLE;
         }
         ServerConnection node = primary.connection();
         ServerFacts facts = node.facts();
         long maxBytes = facts.number("maxmemory");
         long usedBytes = facts.number("used_memory") - facts.number("mem_not_counted_for_evict");
-        if (maxBytes == 0 || usedBytes + write.value().slowRestoreBytes() <= maxBytes) {
+        if (maxBytes == 0) {
             return null;
+        }
+        // A target that evicts reports no error, so the estimate has a margin.
+        long valueBytes = write.value().slowRestoreBytes() * 5 / 4;
+        long backlogBytes =
+                Math.min(facts.unallocatedBacklogBytes(), write.value().estimatedPieceBytes());
+        if (usedBytes + valueBytes + backlogBytes <= maxBytes) {
+            return null;
+        }
+        if (backlogBytes > write.value().length()) {
+            return BACKLOG_OBSTACLE;
         }
         RespCommand exists = RespCommand.of(ascii("EXISTS"), write.key().bytes());
         List<Reply> replies =
@@ -265,18 +294,42 @@ public final class LargeValueWriter {
             node.call(RespCommand.of(ascii("UNLINK"), tempName));
             build(primary, tempName, write.value(), limitBytes, progress);
         } catch (OperatorNeededException e) {
-            primary.drain();
-            node.resetDatabase(tempKey.database());
-            remove(tempKey);
-            if (!write.mayWriteWhole() || e.getCause() instanceof RdbDamageException) {
-                throw SnapshotInspector.errorForKey(
-                        tempKey.database(), write.key().bytes(), e);
+            abandon(tempKey);
+            fallBackOrThrow(write, e);
+            return false;
+        } catch (RetryLaterException e) {
+            if (e.code() != ErrorCode.OOM) {
+                throw e;
             }
-            warnOfBlocking(String.valueOf(e.getMessage()));
+            abandon(tempKey);
+            if (!write.mayWriteWhole()) {
+                throw e;
+            }
+            warnOfBlocking(primary.address() + " lacks the memory for the pieces. Raise its maxmemory");
             return false;
         }
         node.resetDatabase(tempKey.database());
         return true;
+    }
+
+    private void fallBackOrThrow(Write write, OperatorNeededException failure) {
+        if (!write.mayWriteWhole() || failure.getCause() instanceof RdbDamageException) {
+            throw SnapshotInspector.errorForKey(
+                    write.key().database(), write.key().bytes(), failure);
+        }
+        warnOfBlocking(String.valueOf(failure.getMessage()));
+    }
+
+    /** Removes a partial value, and gives the server time to free it, since a RESTORE may need that memory. */
+    private void abandon(TempKey tempKey) throws RetryLaterException, InterruptedException {
+        TargetNode primary = routing.nodeOf(tempKey.slot());
+        ServerConnection node = primary.connection();
+        primary.drain();
+        node.resetDatabase(tempKey.database());
+        remove(tempKey);
+        for (int i = 0; i < MAX_LAZY_FREE_POLLS && node.facts().number("lazyfree_pending_objects") > 0; i++) {
+            Thread.sleep(LAZY_FREE_POLL_MILLIS);
+        }
     }
 
     /** Passes the commands that {@code put} needs to a sink that checks them, and writes nothing. */
@@ -307,37 +360,36 @@ public final class LargeValueWriter {
     private void build(
             TargetNode primary, byte[] tempName, ConvertedValue value, long limitBytes, ValueProgress progress)
             throws IOException, RetryLaterException, InterruptedException {
-        record FailedCommand(RespCommand command, Reply reply) {}
-        AtomicReference<@Nullable FailedCommand> firstFailure = new AtomicReference<>();
-        long elements = value.buildByCommands(tempName, limitBytes, args -> {
-            if (firstFailure.get() != null) {
-                return;
-            }
-            if (admission != null && admission.appliesTo(primary)) {
-                admission.admitCommand(primary, RespCommand.of(args.toArray(byte[][]::new)), primary::drain);
-            }
-            ByteBuf out = primary.link().buffer(256);
-            Resp.writeHeader(out, '*', args.size());
-            args.forEach(arg -> Resp.writeBulk(out, arg));
-            byte[] name = args.get(0);
-            primary.send(out, 1, reply -> {
-                if (reply instanceof Reply.Failure) {
-                    firstFailure.compareAndSet(null, new FailedCommand(RespCommand.of(name), reply));
-                }
-            });
-            progress.onSent(value.builtFraction());
-        });
-        primary.drain();
-        Reply length = primary.connection().callOrError(RespCommand.of(ascii(lengthCommand(value)), tempName));
-        FailedCommand failed = firstFailure.get();
-        if (failed != null) {
-            primary.connection().requireSuccess(failed.reply(), failed.command());
+        ServerConnection node = primary.connection();
+        if (value.mayHaveExpiringElements()) {
+            node.call(addMarker(tempName, value));
+        }
+        PieceSender sender = new PieceSender(primary, admission, value, progress);
+        long elements = value.buildByCommands(tempName, limitBytes, sender);
+        sender.drain();
+        // If the last piece has filled the server, it refuses this transaction, as it would that of the RENAME.
+        RespCommand length = RespCommand.of(ascii(lengthCommand(value)), tempName);
+        List<Reply> replies = node.callAll(List.of(RespCommand.of("MULTI"), length, RespCommand.of("EXEC")));
+        if (replies.get(1) instanceof Reply.Failure failure && failure.isTransient()) {
+            node.requireSuccess(failure, length);
         }
         // After an eviction or a flush, the remaining pieces have made a new key.
-        if (length.number(elements) < elements) {
-            throw new OperatorNeededException(
-                    primary.address() + " has evicted or deleted the value while it was built. Check its maxmemory");
+        if ((replies.get(2) instanceof Reply.Many results && results.element(0).number(elements) < elements)
+                || (value.mayHaveExpiringElements()
+                        && node.call(addMarker(tempName, value)).number(0) > 0)) {
+            throw valueLost(primary);
         }
+    }
+
+    private static RespCommand addMarker(byte[] tempName, ConvertedValue value) {
+        return value.family() == RdbType.Family.HASH
+                ? RespCommand.of(ascii("HSET"), tempName, MARKER, new byte[0])
+                : RespCommand.of(ascii("SADD"), tempName, MARKER);
+    }
+
+    private static OperatorNeededException valueLost(TargetNode primary) {
+        return new OperatorNeededException(
+                primary.address() + " has evicted or deleted the value while it was built. Check its maxmemory");
     }
 
     private static String lengthCommand(ConvertedValue value) {
@@ -351,19 +403,29 @@ public final class LargeValueWriter {
         };
     }
 
-    private void rename(DatabaseKey key, List<RespCommand> commands) throws RetryLaterException, InterruptedException {
+    /** Returns false if the temporary key was gone before the transaction. */
+    private boolean rename(DatabaseKey key, List<RespCommand> commands)
+            throws RetryLaterException, InterruptedException {
         ServerConnection node = routing.nodeOf(KeySlot.of(key.name())).connection();
+        List<RespCommand> transaction = new ArrayList<>(commands);
+        transaction.add(0, RespCommand.of("MULTI"));
+        transaction.add(RespCommand.of("EXEC"));
         node.selectDatabase(key.database());
-        try {
-            node.callInTransaction(commands.toArray(RespCommand[]::new));
-        } catch (ErrorReplyException e) {
-            // The value has expired, or all of its fields have. So the key is gone too.
-            if (!e.error().endsWith("no such key")) {
-                node.resetDatabase(key.database());
-                throw e;
-            }
-        }
+        List<Reply> replies = node.callAll(transaction);
         node.resetDatabase(key.database());
+        for (int i = 0; i < replies.size(); i++) {
+            node.requireSuccess(replies.get(i), transaction.get(i));
+        }
+        List<Reply> results = replies.get(replies.size() - 1).elements();
+        for (int i = 0; i < results.size(); i++) {
+            if (results.get(i) instanceof Reply.Failure failure
+                    && failure.text().endsWith("no such key")) {
+                // If the command after the UNLINK still found the value, then it has expired, or all its elements have.
+                return results.get(1).number(0) > 0;
+            }
+            node.requireSuccess(results.get(i), commands.get(i));
+        }
+        return true;
     }
 
     /** Removes the temporary keys that an earlier process left for these source slots. */

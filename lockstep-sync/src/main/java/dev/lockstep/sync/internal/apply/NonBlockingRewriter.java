@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.SlotRouting;
@@ -39,6 +40,7 @@ public final class NonBlockingRewriter {
     private final KeySelection selection;
     private final WriteAdmission.Drain drain;
     private boolean allowsLazyFree = true;
+    private ValueProgress valueProgress = ValueProgress.NONE;
 
     /** @param drain applies all queued commands, and leaves database 0 selected */
     public NonBlockingRewriter(
@@ -53,6 +55,10 @@ public final class NonBlockingRewriter {
     public void setAdmission(WriteAdmission admission) {
         largeValues.setAdmission(admission);
         allowsLazyFree = admission.allowsLazyFree();
+    }
+
+    public void setValueProgress(ValueProgress progress) {
+        valueProgress = progress;
     }
 
     /** Removes the parts of large values that an earlier attempt has left in these slots of the source. */
@@ -112,7 +118,7 @@ public final class NonBlockingRewriter {
         }
         LargeRestore last = restores.remove(restores.size() - 1);
         try {
-            boolean isCommitted = largeValues.put(last.write(), ValueProgress.NONE, renaming -> {
+            boolean isCommitted = largeValues.put(last.write(), valueProgress, renaming -> {
                 int database = last.commands().remove(last.index()).database();
                 last.commands()
                         .addAll(
@@ -151,7 +157,7 @@ public final class NonBlockingRewriter {
         if (args.argEquals(0, "RENAME")) {
             return args.view(1).equals(args.view(2)) ? 0 : 2;
         }
-        return args.argEquals(0, "RESTORE") ? 1 : 0;
+        return args.argEquals(0, "RESTORE") && !DumpPayload.mayNeedModule(args.view(3)) ? 1 : 0;
     }
 
     private void addWithLazyFree(TargetCommand command, List<TargetCommand> commands)

@@ -51,8 +51,11 @@ final class SnapshotBatch implements Consumer<Reply> {
     /** The arguments of the unfinished MSET, which comes last. */
     private final RespBuffer msetArgs = new RespBuffer();
 
-    /** The keys that the next write unlinks first, in one transaction; null if writes just overwrite them. */
-    private final @Nullable RespBuffer unlinkArgs;
+    /** The keys that the next write unlinks first, in one transaction. */
+    private final RespBuffer unlinkArgs = new RespBuffer();
+
+    private final boolean mayUnlink;
+    private int unlinkedKeys;
 
     private int msetPairs;
     private int msetSlot;
@@ -69,8 +72,8 @@ final class SnapshotBatch implements Consumer<Reply> {
      * @param capacityBytes the initial size of the buffer
      */
     SnapshotBatch(
-            TargetNode node, long startPosition, int capacityBytes, boolean ignoresMissingKeys, boolean unlinksFirst) {
-        this.unlinkArgs = unlinksFirst ? new RespBuffer() : null;
+            TargetNode node, long startPosition, int capacityBytes, boolean ignoresMissingKeys, boolean mayUnlink) {
+        this.mayUnlink = mayUnlink;
         this.ignoresMissingKeys = ignoresMissingKeys;
         this.node = node;
 
@@ -139,7 +142,7 @@ final class SnapshotBatch implements Consumer<Reply> {
     }
 
     /** Adds a string to the MSET of its slot. */
-    void addString(long position, int slot, RdbString key, RdbString value) {
+    void addString(long position, int slot, RdbString key, RdbString value, boolean unlinksFirst) {
         if (slot != msetSlot) {
             finishMset();
         }
@@ -147,7 +150,8 @@ final class SnapshotBatch implements Consumer<Reply> {
             msetPosition = position;
             msetSlot = slot;
         }
-        if (unlinkArgs != null) {
+        if (unlinksFirst) {
+            unlinkedKeys++;
             unlinkArgs.writeBulk(key.data(), key.from(), key.length());
         }
         msetArgs.writeBulk(key.data(), key.from(), key.length());
@@ -159,7 +163,7 @@ final class SnapshotBatch implements Consumer<Reply> {
 
     private void finishMset() {
         if (msetPairs > 0) {
-            writeUnlink(msetPosition, msetPairs);
+            writeUnlink(msetPosition);
             recordPosition(msetPosition);
             smallCommands.writeHeader('*', 1 + 2L * msetPairs);
             smallCommands.writeBytes(MSET);
@@ -171,29 +175,31 @@ final class SnapshotBatch implements Consumer<Reply> {
     }
 
     /** Precedes the command that overwrites a key. {@link #endOverwrite} follows it. */
-    void beginOverwrite(long position, RdbString key) {
-        if (unlinkArgs != null) {
-            finishMset();
+    void beginOverwrite(long position, RdbString key, boolean unlinksFirst) {
+        finishMset();
+        if (unlinksFirst) {
+            unlinkedKeys++;
             unlinkArgs.writeBulk(key.data(), key.from(), key.length());
-            writeUnlink(position, 1);
+            writeUnlink(position);
         }
     }
 
-    private void writeUnlink(long position, int keys) {
-        if (unlinkArgs != null) {
+    private void writeUnlink(long position) {
+        if (unlinkedKeys > 0) {
             recordPosition(position);
             smallCommands.writeBytes(MULTI);
             recordPosition(position);
-            smallCommands.writeHeader('*', 1L + keys);
+            smallCommands.writeHeader('*', 1L + unlinkedKeys);
             smallCommands.writeBytes(UNLINK);
             smallCommands.drainFrom(unlinkArgs);
         }
     }
 
     void endOverwrite(long position) {
-        if (unlinkArgs != null) {
+        if (unlinkedKeys > 0) {
             recordPosition(position);
             smallCommands.writeBytes(EXEC);
+            unlinkedKeys = 0;
         }
     }
 
@@ -227,7 +233,7 @@ final class SnapshotBatch implements Consumer<Reply> {
     @Override
     public void accept(Reply reply) {
         // The write is the last command of its transaction.
-        Reply result = unlinkArgs != null && reply instanceof Reply.Many ? reply.element(1) : reply;
+        Reply result = mayUnlink && reply instanceof Reply.Many ? reply.element(1) : reply;
         if (result instanceof Reply.Failure failure
                 && !(ignoresMissingKeys
                         && MISSING_KEY_ERROR.matcher(failure.text()).find())) {

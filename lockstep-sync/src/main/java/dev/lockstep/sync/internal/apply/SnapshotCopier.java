@@ -326,7 +326,8 @@ public final class SnapshotCopier {
                         database,
                         name,
                         SnapshotInspector.convert(splitter, targetFormat, allowedLosses),
-                        expireAtMillis);
+                        expireAtMillis,
+                        /* needsPieces= */ false);
                 sink.onWholeKeyWrite(slot, database, name, isPlainString, value.payloadLength());
             }
             return;
@@ -342,12 +343,12 @@ public final class SnapshotCopier {
         boolean fitsInOnePayload = mayWriteWhole && largeValues.fitsInOnePayload(writer.primary(), converted.length());
         if (sink != null) {
             byte[] name = SnapshotInspector.copyBytes(key);
-            sink.onSnapshotValue(slot, database, name, converted, expireAtMillis);
             if (fitsInOnePayload) {
                 sink.onWholeKeyWrite(slot, database, name, false, converted.length());
             } else {
                 largeValues.dryRun(database, name, converted, sink);
             }
+            sink.onSnapshotValue(slot, database, name, converted, expireAtMillis, !fitsInOnePayload);
             return;
         }
         if (isSlow || !fitsInOnePayload) {

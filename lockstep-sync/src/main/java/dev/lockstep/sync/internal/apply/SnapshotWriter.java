@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.rdb.ConvertedValue;
 import dev.lockstep.sync.internal.rdb.RawValue;
 import dev.lockstep.sync.internal.rdb.RdbString;
+import dev.lockstep.sync.internal.rdb.RdbType;
 import dev.lockstep.sync.internal.rdb.RestoreEncoding;
 import dev.lockstep.sync.internal.rdb.RestorePayload;
 import dev.lockstep.sync.internal.server.Reply;
@@ -44,6 +45,7 @@ public final class SnapshotWriter {
     private final TargetNode primary;
     private final boolean ignoresMissingKeys;
     private final boolean unlinksFirst;
+    private final UnlinkBudget unlinkBudget = new UnlinkBudget();
     private final ValueProgress progress;
     private final ArrayDeque<SnapshotBatch> inFlight = new ArrayDeque<>();
     private @Nullable SnapshotBatch openBatch;
@@ -55,7 +57,7 @@ public final class SnapshotWriter {
         this(primary, ignoresMissingKeys, false, ValueProgress.NONE);
     }
 
-    /** @param unlinksFirst whether a key's old value is unlinked in one transaction with the write of the new one */
+    /** @param unlinksFirst whether a key's old value may be unlinked in one transaction with the write of the new one */
     SnapshotWriter(TargetNode primary, boolean ignoresMissingKeys, boolean unlinksFirst, ValueProgress progress) {
         this.unlinksFirst = unlinksFirst;
         this.progress = progress;
@@ -81,10 +83,10 @@ public final class SnapshotWriter {
         // larger RESTORE is written directly to the network buffer.
         RdbString plain = expireAtMillis < 0 ? value.decodeString(MAX_MSET_VALUE_BYTES) : null;
         if (plain != null) {
-            currentBatch(value.startPosition()).addString(value.startPosition(), slot, key, plain);
+            currentBatch(value.startPosition()).addString(value.startPosition(), slot, key, plain, shouldUnlink(value));
         } else if (value.isInMemory() && value.payloadLength() < RespBuffer.DIRECT_WRITE_BYTES) {
             SnapshotBatch batch = currentBatch(value.startPosition());
-            batch.beginOverwrite(value.startPosition(), key);
+            batch.beginOverwrite(value.startPosition(), key, shouldUnlink(value));
             RespBuffer out = batch.beginSmallCommand(value.startPosition());
             writeRestoreHead(out, key, expireAtMillis, value.payloadLength());
             int payloadOffset = out.claim((int) value.payloadLength());
@@ -95,6 +97,11 @@ public final class SnapshotWriter {
             writeRestore(key, value, encoding, expireAtMillis);
         }
         flushIfFull();
+    }
+
+    /** A module may refuse its value, and the old one must then remain. */
+    private boolean shouldUnlink(RawValue value) {
+        return unlinksFirst && value.type() != RdbType.MODULE_2 && unlinkBudget.tryAcquire(value.payloadLength());
     }
 
     /**
@@ -112,7 +119,8 @@ public final class SnapshotWriter {
         }
         SnapshotBatch batch = currentBatch(position);
         batch.trackIfLarge(database, key, value.length());
-        batch.beginOverwrite(position, key);
+        batch.beginOverwrite(
+                position, key, unlinksFirst && !value.mayNeedModule() && unlinkBudget.tryAcquire(value.length()));
         ByteBuf out = writeRestoreHead(batch.beginCommand(position), key, expireAtMillis, value.length());
         if (small) {
             value.writeTo((data, length) -> out.writeBytes(data, 0, length));
@@ -194,7 +202,7 @@ public final class SnapshotWriter {
         }
         SnapshotBatch batch = currentBatch(value.startPosition());
         batch.trackIfLarge(selectedDatabase, key, value.payloadLength());
-        batch.beginOverwrite(value.startPosition(), key);
+        batch.beginOverwrite(value.startPosition(), key, shouldUnlink(value));
         ByteBuf out =
                 writeRestoreHead(batch.beginCommand(value.startPosition()), key, expireAtMillis, value.payloadLength());
         if (isInMemory) {

@@ -68,6 +68,7 @@ public final class ValueWriter {
     /** The keys to which this writer has last given a large value. */
     private final Set<DatabaseKey> largeKeys = new HashSet<>();
 
+    private final UnlinkBudget unlinkBudget = new UnlinkBudget();
     private boolean knowsAllLargeKeys;
 
     public ValueWriter(TargetNodes target, CopyContext context) {
@@ -77,7 +78,7 @@ public final class ValueWriter {
                 new LargeValueWriter(target, context.selection(), context::largeValueLock, context.warnings());
     }
 
-    /** Declares that the target has only values of this writer. Until then any key may hold a large value, and is unlinked before a write. */
+    /** Declares that the target has only values of this writer. Until then any key may hold a large value. */
     public void assumeOnlyOwnValues() {
         knowsAllLargeKeys = true;
     }
@@ -100,7 +101,8 @@ public final class ValueWriter {
         for (int i = 0; i < values.size(); i++) {
             Value value = values.get(i);
             RespCommand command = restoreOrUnlink(value);
-            boolean mayReplaceLarge = (!largeKeys.isEmpty() && largeKeys.remove(value.key())) || !knowsAllLargeKeys;
+            boolean mayReplaceLarge = (!largeKeys.isEmpty() && largeKeys.remove(value.key()))
+                    || (!knowsAllLargeKeys && unlinkBudget.tryAcquire(command.totalBytes()));
             if (tryPutInPieces(value, command, progress.apply(i))) {
                 continue;
             }
@@ -110,6 +112,7 @@ public final class ValueWriter {
                     command,
                     mayReplaceLarge
                             && value.payload() != null
+                            && !DumpPayload.mayNeedModule(command.view(3))
                             && largeValues.optionalCommands().unlinksBeforeOverwrite());
             byDatabase
                     .computeIfAbsent(value.key().database(), ignored -> new ArrayList<>())

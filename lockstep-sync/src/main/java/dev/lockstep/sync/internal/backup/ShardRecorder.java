@@ -51,8 +51,8 @@ final class ShardRecorder {
     private static final Duration RETRY_DELAY = Duration.ofSeconds(2);
     private static final Duration MAX_SNAPSHOT_BACKOFF = Duration.ofMinutes(10);
     private static final Duration MAX_BACKOFF_DURING_MIGRATION = Duration.ofMinutes(1);
-    /** Practically no size limit but the disk's, with files of 16 MiB. */
-    private static final SpoolLimits SPOOL_LIMITS = SpoolLimits.of(1L << 50);
+    /** Practically no size limit but the disk's, with files of 4 MiB. */
+    private static final SpoolLimits SPOOL_LIMITS = new SpoolLimits(1L << 50, 4 << 20);
 
     /**
      * What all recorders of a backup share.

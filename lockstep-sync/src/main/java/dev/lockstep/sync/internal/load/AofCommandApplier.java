@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.apply.DryRunSink;
 import dev.lockstep.sync.internal.apply.NonBlockingRewriter;
 import dev.lockstep.sync.internal.apply.SnapshotWriter;
 import dev.lockstep.sync.internal.apply.TargetCommand;
+import dev.lockstep.sync.internal.apply.ValueProgress;
 import dev.lockstep.sync.internal.command.CommandEffect;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.RespCommand;
@@ -71,6 +72,11 @@ final class AofCommandApplier implements AutoCloseable {
         rewriter.setAdmission(memoryGuard);
         this.crossSlotApplier = new CrossSlotApplier(
                 primaries, SlotSets::all, target.selection(), target.context().libraries());
+    }
+
+    /** Sets the receiver for the progress of a RESTORE that goes in pieces. */
+    void setValueProgress(ValueProgress progress) {
+        rewriter.setValueProgress(progress);
     }
 
     /**

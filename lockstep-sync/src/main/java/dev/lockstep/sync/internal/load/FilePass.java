@@ -118,6 +118,13 @@ final class FilePass {
         try (AofCommandApplier applier = new AofCommandApplier(target, planner)) {
             OpaqueCommandForwarder forwarder = new OpaqueCommandForwarder(target, applier, resolver, scriptsBySha);
             AofCommandReader.forEach(file, (unit, index) -> {
+                applier.setValueProgress(fraction -> {
+                    long position = unit.startOffset() + (long) (fraction * (unit.endOffset() - unit.startOffset()));
+                    if (position > reportedPosition[0]) {
+                        progress.advanceWithinValue(position - reportedPosition[0]);
+                        reportedPosition[0] = position;
+                    }
+                });
                 try {
                     if (!trimsOnlyOtherSlots(unit.command(index), slots)) {
                         applyCommand(unit, index, applier, forwarder);
@@ -160,7 +167,7 @@ final class FilePass {
         }
         ReplicationUnit resolvedUnit = command == original ? unit : unit.withCommand(index, command);
         if (!target.selection().mapping().staging().includesTempKeys()
-                && unit.database(index) == 0
+                && skipsTempKeys(unit.database(index))
                 && FilePlanner.readsCopyTempKey(command)) {
             throw new TempKeysNeededException();
         }
@@ -174,6 +181,12 @@ final class FilePass {
                     index,
                     resolved == original ? targetCommandNames.get(command.name()) : original.bytes(0));
         }
+    }
+
+    /** Outside database 0, a load of all keys takes a copy's temporary keys like any others. */
+    private boolean skipsTempKeys(int database) {
+        return database == 0
+                || (!target.selection().isAll() && target.selection().hasSourceDatabase(database));
     }
 
     /**

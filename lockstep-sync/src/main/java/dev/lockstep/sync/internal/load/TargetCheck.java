@@ -64,10 +64,11 @@ final class TargetCheck implements DryRunSink {
     }
 
     @Override
-    public void onSnapshotValue(int slot, int database, byte[] name, ConvertedValue value, long expireAtMillis)
+    public void onSnapshotValue(
+            int slot, int database, byte[] name, ConvertedValue value, long expireAtMillis, boolean needsPieces)
             throws IOException, RetryLaterException, InterruptedException {
         hasExpiryTimes |= expireAtMillis >= 0;
-        memory.addValue(slot, database, name, value, expireAtMillis);
+        memory.addValue(slot, database, name, value, expireAtMillis, needsPieces);
     }
 
     /**

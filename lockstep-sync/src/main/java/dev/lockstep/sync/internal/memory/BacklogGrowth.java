@@ -1,8 +1,10 @@
 package dev.lockstep.sync.internal.memory;
 
 import dev.lockstep.sync.internal.apply.SnapshotWriter;
+import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.rdb.ConvertedValue;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.rdb.RdbType;
@@ -37,35 +39,37 @@ final class BacklogGrowth {
         this.renamesKeys = renamesKeys;
     }
 
-    /** How much of the backlog is not allocated yet. */
-    static long remainingBytes(ServerFacts facts) {
-        return facts.number("repl_backlog_active") == 1
-                        && !facts.text("mem_replication_backlog").isEmpty()
-                ? Math.max(0, facts.number("repl_backlog_size") - facts.number("mem_replication_backlog"))
-                : 0;
-    }
-
-    /** @param isCertain false if the key may have expired when it is written */
-    void addValue(int keyLength, ConvertedValue value, boolean expires, boolean isCertain)
+    /**
+     * @param isCertain false if the key may have expired when it is written
+     * @param needsPieces whether the value is too long for one RESTORE
+     */
+    void addValue(int keyLength, ConvertedValue value, boolean expires, boolean isCertain, boolean needsPieces)
             throws IOException, RetryLaterException, InterruptedException {
         long[] stringLength = {Long.MAX_VALUE};
         if (value.family() == RdbType.Family.STRING && !expires) {
             value.measure((hash, string, none) -> stringLength[0] = string.length());
         }
         // MSET carries a string uncompressed.
-        long bytes = keyLength
-                + (stringLength[0] <= SnapshotWriter.MAX_MSET_VALUE_BYTES
-                        ? PAIR_BYTES + stringLength[0]
-                        : RESTORE_BYTES + value.length());
+        long bytes = needsPieces
+                ? measurePieces(value)
+                : keyLength
+                        + (stringLength[0] <= SnapshotWriter.MAX_MSET_VALUE_BYTES
+                                ? PAIR_BYTES + stringLength[0]
+                                : RESTORE_BYTES + value.length());
         minBytes.add(isCertain ? bytes : 0);
         estimatedBytes.add(bytes + COMMAND_BYTES / 2 + followUpBytes(keyLength, expires));
-        // Lists and streams are packed in memory, so their commands are several times as long.
-        int factor = switch (value.family()) {
-            case STREAM -> 16;
-            case LIST -> 4;
-            default -> 1;
-        };
-        pieceBytes.add(factor * value.slowRestoreBytes());
+        pieceBytes.add(needsPieces ? 0 : value.estimatedPieceBytes());
+    }
+
+    private static long measurePieces(ConvertedValue value)
+            throws IOException, RetryLaterException, InterruptedException {
+        long[] bytes = {0};
+        value.buildByCommands(Resp.ascii(MetadataKeys.UNNAMED.largeValueTempKey(0)), Long.MAX_VALUE, args -> {
+            for (byte[] arg : args) {
+                bytes[0] += PAIR_BYTES / 2 + arg.length;
+            }
+        });
+        return bytes[0];
     }
 
     void addCommand(RespCommand command) {
@@ -96,17 +100,18 @@ final class BacklogGrowth {
     }
 
     long minBytes(ServerFacts facts) {
-        return Math.min(remainingBytes(facts), minBytes.sum());
+        return Math.min(facts.unallocatedBacklogBytes(), minBytes.sum());
     }
 
-    /** A generous estimate if each value goes in one command. It includes the headers of the backlog's blocks. */
+    /** A generous estimate if each value goes in one command where it can. It includes the headers of the backlog's blocks. */
     long estimatedBytes(ServerFacts facts) {
-        return Math.min(remainingBytes(facts), isUnbounded ? Long.MAX_VALUE : estimatedBytes.sum() * 9 / 8);
+        return Math.min(facts.unallocatedBacklogBytes(), isUnbounded ? Long.MAX_VALUE : estimatedBytes.sum() * 9 / 8);
     }
 
     /** What large collections may add to the estimate if they go in pieces. */
     long pieceBytes(ServerFacts facts) {
         return Math.min(
-                remainingBytes(facts) - estimatedBytes(facts), hasUnmeasuredPieces ? Long.MAX_VALUE : pieceBytes.sum());
+                facts.unallocatedBacklogBytes() - estimatedBytes(facts),
+                hasUnmeasuredPieces ? Long.MAX_VALUE : pieceBytes.sum());
     }
 }

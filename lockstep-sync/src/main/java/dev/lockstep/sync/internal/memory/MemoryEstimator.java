@@ -90,13 +90,14 @@ public final class MemoryEstimator {
      *
      * @param expireAtMillis the epoch time that the load sends to the target as the key's expiry; negative if the key does not expire
      */
-    public void addValue(int slot, int database, byte[] key, ConvertedValue value, long expireAtMillis)
+    public void addValue(
+            int slot, int database, byte[] key, ConvertedValue value, long expireAtMillis, boolean needsPieces)
             throws IOException, RetryLaterException, InterruptedException {
         KeySizeTable table = tableOf(slot, expireAtMillis >= 0);
         long millisLeft = expireAtMillis < 0 ? Long.MAX_VALUE : expireAtMillis - wallClockMillis.getAsLong();
         BacklogGrowth backlog = memory.backlogs().get(primaries.nodeOf(slot).address());
         if (backlog != null && millisLeft > 0) {
-            backlog.addValue(key.length, value, expireAtMillis >= 0, millisLeft > EXPIRES_SOON_MILLIS);
+            backlog.addValue(key.length, value, expireAtMillis >= 0, millisLeft > EXPIRES_SOON_MILLIS, needsPieces);
         }
         if (table == null || millisLeft <= 0) {
             return;

@@ -119,7 +119,7 @@ public final class TargetMemory {
                 byte[] probeKey = ascii(context.metadataKeys().probeKey(primaries.anySlotOf(primary)));
                 limitedNodes.put(
                         primary.address(), LimitedNode.of(primary, facts, probeKey, context.targetFormat(), evicts));
-                if (BacklogGrowth.remainingBytes(facts) > 0) {
+                if (facts.unallocatedBacklogBytes() > 0) {
                     BacklogGrowth backlog = new BacklogGrowth(keepsExistingKeys);
                     backlog.addDeletions(context.options().existing == Existing.REPLACE ? facts.keyCount() : 0);
                     backlogs.put(primary.address(), backlog);

@@ -69,7 +69,6 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     /** Reads source keys by their target names, which differ if the user maps databases or prefixes. */
     private final KeyTranslator translator;
 
-    private boolean leftoversRemoved;
     private long batchStartNanos;
     private long lastPersistNanos;
     /** The highest offset of the values, at which the stream is held. */
@@ -284,11 +283,6 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     }
 
     private void writeValues(List<SourceReader.Value> batch) throws RetryLaterException, InterruptedException {
-        if (!leftoversRemoved) {
-            // Delete the partly built large values of an earlier attempt.
-            writer.removeLeftovers(this::hasSlot);
-            leftoversRemoved = true;
-        }
         writer.put(batch.stream()
                 .map(value -> new ValueWriter.Value(value.key(), value.payload(), value.expireAtMillis()))
                 .toList());

@@ -268,7 +268,7 @@ final class ShardCopy extends CopyThread {
         store.write(record.withPhase(ShardRecord.Phase.DIVERGED));
         divergenceReason.set(null);
         // While another copy fills the source, each of its large values may cause a full copy here.
-        if (!suspectKeys.takeUpstreamValue() && ++consecutiveDivergences > MAX_DIVERGENCES) {
+        if (!suspectKeys.hasUpstreamValue() && ++consecutiveDivergences > MAX_DIVERGENCES) {
             throw new OperatorNeededException(
                     "Source shard " + shardNumber + " was copied from scratch " + MAX_DIVERGENCES
                             + " times, and differs again: " + reason + ". Does somebody else write to the target?");

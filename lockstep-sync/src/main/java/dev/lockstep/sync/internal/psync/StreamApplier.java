@@ -15,7 +15,6 @@ import dev.lockstep.sync.internal.failure.KeyDiffersException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.KeyChangeNotifier;
 import dev.lockstep.sync.internal.sink.LargeCommandBudget;
@@ -316,6 +315,7 @@ final class StreamApplier {
             databaseByOffset.put(unit.endOffset(), unit.databaseAfter());
         }
         ApplyPlan plan = plan(unit);
+        suspectKeys.noteUpstreamValues(unit, sourceUnit);
         sharedChangeReporter.report(unit);
         shardChangeReporter.report(unit);
         // A checkpoint inside the unit shows that an earlier session applied it in steps (see StepOffsets).
@@ -366,9 +366,6 @@ final class StreamApplier {
         List<byte[]> keys = unknownCommands.keys(command);
         if (keys == null) {
             return false;
-        }
-        if (command.argEquals(0, "RENAME") && Staging.isCopyTempKey(command.bytes(1))) {
-            suspectKeys.onUpstreamValue();
         }
         if (ReplicatedCommand.of(command) == null) { // its arguments still have the source's key names
             keys = translator.targetNames(keys);

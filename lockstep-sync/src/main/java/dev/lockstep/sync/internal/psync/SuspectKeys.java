@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.sink.MemoryBudget;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -76,7 +77,8 @@ final class SuspectKeys {
     private final Queue<Report> reports = new ConcurrentLinkedQueue<>();
     private final KeySelection selection;
 
-    private boolean hasUpstreamValue;
+    /** The suspect keys that another copy has built in pieces in the source. */
+    private final Set<DatabaseKey> upstreamValues = new HashSet<>();
     /** Whether keys could expire in the target before the reconnect, so that a replayed TTL renewal may have come too late. */
     private boolean renewalsMayHaveFailed;
 
@@ -322,6 +324,7 @@ final class SuspectKeys {
         precautionary.remove(key);
         fields.remove(key);
         offsetBySuspectKey.remove(key);
+        upstreamValues.remove(key);
     }
 
     /**
@@ -343,6 +346,7 @@ final class SuspectKeys {
     /** Clears everything, for a new full copy. */
     void clear() {
         reports.clear();
+        upstreamValues.clear();
         precautionary.clear();
         fields.clear();
         offsetBySuspectKey.clear();
@@ -356,15 +360,26 @@ final class SuspectKeys {
         return added;
     }
 
-    /** Notes that a key is suspect only because another copy has built it in pieces in the source. It may be too large for a repair. */
-    void onUpstreamValue() {
-        hasUpstreamValue = true;
+    /**
+     * Notes the suspect keys to which another copy renames a value that it has built in the source.
+     *
+     * @param sourceUnit the same unit before the mapping, which hides the names of temporary keys
+     */
+    void noteUpstreamValues(ReplicationUnit unit, ReplicationUnit sourceUnit) {
+        for (int i = 0; !isEmpty() && i < unit.commandCount(); i++) {
+            RespCommand original = sourceUnit.command(i);
+            if (original.argEquals(0, "RENAME") && Staging.isCopyTempKey(original.bytes(1))) {
+                DatabaseKey key =
+                        DatabaseKey.of(unit.database(i), unit.command(i).bytes(2));
+                if (contains(key)) {
+                    upstreamValues.add(key);
+                }
+            }
+        }
     }
 
-    /** Whether {@link #onUpstreamValue} was called since the last call. */
-    boolean takeUpstreamValue() {
-        boolean result = hasUpstreamValue;
-        hasUpstreamValue = false;
-        return result;
+    /** Whether a value that another copy has built still awaits its repair, for which it may be too large. */
+    boolean hasUpstreamValue() {
+        return !upstreamValues.isEmpty();
     }
 }

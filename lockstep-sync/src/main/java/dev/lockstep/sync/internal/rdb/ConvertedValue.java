@@ -168,6 +168,28 @@ public final class ConvertedValue {
         return slowRestoreBytes;
     }
 
+    /** A generous estimate of the length of the commands that build it; 0 if {@link #slowRestoreBytes} is. */
+    public long estimatedPieceBytes() throws IOException, InterruptedException {
+        // Lists and streams are packed in memory, so their commands are several times as long.
+        int factor = switch (family()) {
+            case STREAM -> 16;
+            case LIST -> 4;
+            default -> 1;
+        };
+        return factor * slowRestoreBytes();
+    }
+
+    /** Whether it is a hash or a set whose elements may have expiry times in the target. */
+    public boolean mayHaveExpiringElements() {
+        return (family() == RdbType.Family.HASH || family() == RdbType.Family.SET)
+                && !targetType.losableParts().isEmpty();
+    }
+
+    /** See {@link DumpPayload#mayNeedModule}. */
+    public boolean mayNeedModule() {
+        return targetType == RdbType.MODULE_2 || attributes.metadata() != null;
+    }
+
     /** How much of the value {@link #buildByCommands} has read so far, from 0 to 1. */
     public double builtFraction() {
         return (double) builtBytes / value.length();

@@ -15,6 +15,8 @@ public final class DumpPayload {
      * lacks is rewritten in a form that it reads. */
 
     private static final int FUNCTION = RdbType.FUNCTION.code;
+    /** From here on, a payload's first byte announces an attribute of the key, such as a module's metadata. */
+    private static final int MIN_OPCODE = 240;
     /** The default of proto-max-bulk-len. A small bitmap can stand for a far longer string. */
     private static final int MAX_CONVERTED_BYTES = 512 << 20;
 
@@ -87,6 +89,12 @@ public final class DumpPayload {
     public static OperatorNeededException librariesRefused(RestoreEncoding encoding) {
         return new OperatorNeededException("The function libraries cannot be copied: " + encoding.refusal()
                 + " Remove them at the source with FUNCTION DELETE, or choose a newer target.");
+    }
+
+    /** Whether a module may refuse the payload. The old value must then outlive the RESTORE, so it cannot be unlinked first. */
+    public static boolean mayNeedModule(ByteBuffer payload) {
+        int code = payload.hasRemaining() ? Byte.toUnsignedInt(payload.get(payload.position())) : 0;
+        return code == RdbType.MODULE_2.code || code >= MIN_OPCODE;
     }
 
     private static StoredValue parseValue(ByteBuffer payload) throws IOException, InterruptedException {

@@ -111,4 +111,12 @@ public record ServerFacts(
     public ServerVersion version() {
         return ServerVersion.of(info);
     }
+
+    /** How much of the replication backlog is not allocated yet. Since Redis 7.0 it is allocated as it fills. */
+    public long unallocatedBacklogBytes() {
+        return number("repl_backlog_active") == 1
+                        && !text("mem_replication_backlog").isEmpty()
+                ? Math.max(0, number("repl_backlog_size") - number("mem_replication_backlog"))
+                : 0;
+    }
 }

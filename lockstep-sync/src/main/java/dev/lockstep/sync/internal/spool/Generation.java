@@ -24,6 +24,9 @@ public final class Generation {
     private static final Logger LOG = LoggerFactory.getLogger(Generation.class);
     private static final String SNAPSHOT = "snapshot.rdb";
 
+    /** A source that writes less between two releases is quiet. */
+    private static final int QUIET_BYTES = 16 << 10;
+
     private final Path folder;
     private final StreamLog stream;
     private final @Nullable SnapshotFile snapshot;
@@ -223,11 +226,13 @@ public final class Generation {
 
     /**
      * Deletes the stream files before an offset that the target has applied. While the spool has room, it keeps the stream since the
-     * previous call, and at least one segment, in case the target fails over or restarts without its last writes.
+     * previous call, and at least the margin, in case the target fails over or restarts without its last writes. For a quiet source, the
+     * margin is one segment.
      */
     public void release(long offset) throws IOException {
         arrivals.release(offset);
-        long keptFrom = Math.min(releasedOffset, offset - shared.segmentBytes());
+        long marginBytes = offset - releasedOffset < QUIET_BYTES ? shared.segmentBytes() : shared.marginBytes();
+        long keptFrom = Math.min(releasedOffset, offset - marginBytes);
         releasedOffset = offset;
         stream.release(shared.space().hasRoom() ? keptFrom : offset);
     }

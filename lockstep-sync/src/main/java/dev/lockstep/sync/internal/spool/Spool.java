@@ -52,7 +52,7 @@ public final class Spool implements AutoCloseable {
     private volatile @Nullable Generation current;
 
     /** What the generations of a spool share. */
-    record Shared(SpoolSpace space, int segmentBytes, Executor housekeeping) {}
+    record Shared(SpoolSpace space, int segmentBytes, long marginBytes, Executor housekeeping) {}
 
     private Spool(Path folder, SpoolLimits limits, FolderLock lock) {
         this.folder = folder;
@@ -62,7 +62,8 @@ public final class Spool implements AutoCloseable {
             thread.setDaemon(true);
             return thread;
         });
-        this.shared = new Shared(new SpoolSpace(limits.maxBytes()), limits.segmentBytes(), this::runInBackground);
+        this.shared = new Shared(
+                new SpoolSpace(limits.maxBytes()), limits.segmentBytes(), limits.marginBytes(), this::runInBackground);
     }
 
     /**

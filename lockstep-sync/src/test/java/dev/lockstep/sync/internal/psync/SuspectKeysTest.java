@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.lockstep.sync.internal.apply.TargetCommand;
 import dev.lockstep.sync.internal.command.ExpectedReply;
 import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
@@ -128,5 +129,23 @@ class SuspectKeysTest {
             doubts.add(key(0, "k" + i));
         }
         assertThatThrownBy(() -> doubts.add(key(0, "one more"))).isInstanceOf(DivergenceException.class);
+    }
+
+    @Test
+    void anUpstreamValueIsRecognisedUnderAMappingUntilItIsRepaired() {
+        doubts.add(key(0, "b:rank"));
+        ReplicationUnit mapped = rename(MetadataKeys.PREFIX + "left-out", "b:rank");
+        doubts.noteUpstreamValues(mapped, rename("excluded", "a:rank"));
+        assertThat(doubts.hasUpstreamValue()).isFalse();
+
+        doubts.noteUpstreamValues(mapped, rename(MetadataKeys.UNNAMED.largeValueTempKey(7), "a:rank"));
+        assertThat(doubts.hasUpstreamValue()).isTrue();
+
+        doubts.markRepaired(key(0, "b:rank"));
+        assertThat(doubts.hasUpstreamValue()).isFalse();
+    }
+
+    private static ReplicationUnit rename(String from, String to) {
+        return new ReplicationUnit(0, 1, new RespCommand[] {RespCommand.of("RENAME", from, to)}, new int[1], 0, false);
     }
 }

@@ -167,7 +167,7 @@ class SpoolTest {
     @Test
     void aDiscardedGenerationWritesNoRecord() throws Exception {
         Path its = folder.resolve("generation");
-        Spool.Shared noHousekeeping = new Spool.Shared(new SpoolSpace(100_000), 1000, task -> {});
+        Spool.Shared noHousekeeping = new Spool.Shared(new SpoolSpace(100_000), 1000, 1000, task -> {});
         Generation generation = Generation.create(its, new StreamStart(OLD, 100, 0), false, noHousekeeping);
         generation.discard("of the test");
 
@@ -328,6 +328,18 @@ class SpoolTest {
 
             assertThatThrownBy(() -> append(generation, "y".repeat(60_000))).isInstanceOf(SpoolFullException.class);
             assertThat(spool.usedBytes()).isZero();
+        }
+    }
+
+    @Test
+    void aBusySourceKeepsTheWholeMargin() throws IOException {
+        try (Spool spool = Spool.open(folder, SpoolLimits.of(8L << 30))) {
+            Generation generation = spool.beginStream(new StreamStart(OLD, 0, 0));
+            for (int i = 0; i < 80; i++) {
+                generation.append(Unpooled.wrappedBuffer(new byte[1 << 20]));
+                generation.release(generation.endOffset());
+            }
+            assertThat(spool.usedBytes()).isBetween(64L << 20, 69L << 20);
         }
     }
 }
