@@ -123,6 +123,20 @@ class BackupIT {
     }
 
     @Test
+    void anotherReplicationIdAtTheSourcesAddressIsReported() {
+        try (LocalDeployment source = quick(LocalRedis.standalone()).start();
+                RunningBackup running = new RunningBackup(RunningBackup.of(source, folder()), folder())) {
+            running.awaitMoment();
+            source.primary().restartEmpty();
+
+            Awaitility.await()
+                    .atMost(RunningBackup.BOUND)
+                    .untilAsserted(() ->
+                            assertThat(running.warnings).anyMatch(text -> text.contains("another replication ID")));
+        }
+    }
+
+    @Test
     void aBackupOfReplicasOutlastsARestartAndAFailover() throws Exception {
         try (LocalDeployment source = quick(LocalRedis.sentinel()).start();
                 LocalDeployment target = LocalRedis.standalone().start()) {

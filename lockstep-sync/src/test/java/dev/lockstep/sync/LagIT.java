@@ -9,6 +9,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.sink.ExpiryGrace;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.Deployment;
@@ -166,6 +167,30 @@ class LagIT {
                 Sync sync = Copies.inStep(Copies.slow(source, target, folder), BOUND)) {
             source.link(source.primary(), source.replicas().get(0)).slow(Duration.ofMillis(300));
             run(source, "SET counter 41 PX 200", "INCR counter", "PEXPIRE counter " + LONG_TTL);
+
+            SyncIT.assertEqual(source, target);
+            Copies.awaitInStep(sync, BOUND);
+        }
+    }
+
+    @Test
+    void aCopyThatKeepsLaggingRepairsWithGrace() throws InterruptedException {
+        try (LocalDeployment source = startWithReplica();
+                LocalDeployment target = startTarget(0);
+                Sync sync = Copies.inStep(Copies.slow(source, target, folder), BOUND)) {
+            writeShortLived(source, target);
+            Link replication = source.link(source.primary(), source.replicas().get(0));
+            replication.slow(Duration.ofSeconds(3));
+            useAndRenew(source);
+
+            await(() -> {
+                run(source, "INCR writes");
+                return target.primary()
+                                .command("HLEN", "session")
+                                .equals(source.primary().command("HLEN", "session"))
+                        && ExpiryGrace.hasGrace((Long) target.primary().command("PTTL", "session"));
+            });
+            replication.heal();
 
             SyncIT.assertEqual(source, target);
             Copies.awaitInStep(sync, BOUND);

@@ -21,6 +21,9 @@ final class BackupHealthReporter {
     private Instant gapsReportedUntil;
     private boolean wasHealthy;
 
+    /** The latest restorable time when the backup stopped being healthy. */
+    private @Nullable Instant stalledAt;
+
     BackupHealthReporter(Consumer<String> events, Consumer<String> warnings, Instant startedAt) {
         this.events = events;
         this.warnings = warnings;
@@ -36,6 +39,9 @@ final class BackupHealthReporter {
                 && latestRestorable.plus(MomentLimits.MAX_WRITE_DELAY).isAfter(now);
         if (isHealthy && !wasHealthy) {
             events.accept("The backup is sound up to " + latestRestorable + ", and follows the source");
+        } else if (!isHealthy && stalledAt != null && !stalledAt.equals(latestRestorable)) {
+            warnings.accept("The backup lags by more than " + MomentLimits.MAX_WRITE_DELAY.toSeconds()
+                    + " s. Check the network to the source, the lag of its replicas, and the disk");
         } else if (!isHealthy
                 && (latestRestorable != null
                         || snapshotPendingAt.plus(MomentLimits.MAX_WRITE_DELAY).isBefore(now))) {
@@ -43,6 +49,9 @@ final class BackupHealthReporter {
                     + (latestRestorable != null ? latestRestorable : "its start"));
         }
         wasHealthy = isHealthy;
+        if (isHealthy || stalledAt == null) {
+            stalledAt = isHealthy ? null : latestRestorable;
+        }
         for (String damage : backup.damage()) {
             if (reportedDamage.add(damage)) {
                 warnings.accept(damage + ". The moments that need it cannot be restored");

@@ -23,6 +23,7 @@ import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
 import dev.lockstep.sync.internal.spool.StreamStart;
+import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -230,6 +231,16 @@ final class ShardRecorder {
             public void onRefused(String reason) {
                 if (hasSlots.getAsBoolean()) { // otherwise its node may just have joined another shard
                     warn("receives nothing: " + reason);
+                }
+            }
+
+            @Override
+            public void onFullCopyStarted(
+                    Generation generation, @Nullable Generation former, NodeAddress node, String reason) {
+                if (former != null && !former.replicationId().equals(generation.replicationId())) {
+                    warn(
+                            "takes a new snapshot, because " + node
+                                    + " has another replication ID. Unless the source has restarted, failed over or been without replicas, check where its address leads");
                 }
             }
 

@@ -112,13 +112,40 @@ final class CatchUp implements StreamApplier.Inspector {
         if (LiveDecision.mayRepair(stage) || units.stream().allMatch(ReplicationUnit::isEmpty)) {
             return;
         }
-        if (recordWriter.isLive() && planner.delaysExpiry()) {
-            recordWriter.writePhase(ShardRecord.Phase.BEHIND); // before any time is written with grace
-        }
+        recordBehind();
         for (ReplicationUnit unit : units) {
             for (int i = 0; i < unit.commandCount(); i++) {
                 trackGrace(unit.command(i), unit.database(i));
             }
+        }
+    }
+
+    /** Returns the expiry time to write with a repaired value, and tracks it. A negative time stands for none. */
+    long prepareRepair(DatabaseKey key, long expireAtMillis) throws RetryLaterException, InterruptedException {
+        long millis = expireAtMillis;
+        if (millis >= 0 && planner.delaysExpiry()) {
+            recordBehind();
+            listWithGrace(key);
+            expiringKeys.add(key);
+            millis = ExpiryGrace.withGrace(millis);
+        }
+        lateWrites.expiries().record(key, millis);
+        return millis;
+    }
+
+    /** Must precede the first time that is written with grace. */
+    private void recordBehind() throws RetryLaterException, InterruptedException {
+        if (recordWriter.isLive() && planner.delaysExpiry()) {
+            recordWriter.writePhase(ShardRecord.Phase.BEHIND);
+        }
+    }
+
+    private void listWithGrace(DatabaseKey key) {
+        long maxKeys = Math.min(
+                MAX_LISTED_KEYS,
+                context.memory().bytesPerShard(MemoryBudget.Use.GRACED_KEYS) / MemoryBudget.LISTED_KEY_BYTES);
+        if (keysWithGrace != null && keysWithGrace.add(key) && keysWithGrace.size() > maxKeys) {
+            keysWithGrace = null;
         }
     }
 
@@ -131,17 +158,13 @@ final class CatchUp implements StreamApplier.Inspector {
         if (!needsKeys) {
             return;
         }
-        long maxKeys = Math.min(
-                MAX_LISTED_KEYS,
-                context.memory().bytesPerShard(MemoryBudget.Use.GRACED_KEYS) / MemoryBudget.LISTED_KEY_BYTES);
+
         for (DatabaseKey key : CommandExpiry.keysGivenExpiry(args, database)) {
             if (context.selection().selectsUserKey(key) && key.database() < context.databaseCount()) {
                 if (stage == Stage.RESTORING) {
                     renamedKeys.add(key);
                 }
-                if (keysWithGrace != null && keysWithGrace.add(key) && keysWithGrace.size() > maxKeys) {
-                    keysWithGrace = null;
-                }
+                listWithGrace(key);
             }
         }
     }

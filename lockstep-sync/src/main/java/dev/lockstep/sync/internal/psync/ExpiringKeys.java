@@ -35,7 +35,7 @@ final class ExpiringKeys implements AutoCloseable {
         this.slots = session.slots().get();
     }
 
-    /** Adds a key of the snapshot, under its name in the target. */
+    /** Adds a key of the snapshot or of a repair, under its name in the target. */
     void add(DatabaseKey key) {
         list.add(key);
     }

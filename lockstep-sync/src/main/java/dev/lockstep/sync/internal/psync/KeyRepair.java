@@ -59,8 +59,8 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     private final CopySession session;
     /** Applies the stream to the target. {@code holdAfter} pauses it at an offset, and {@code Long.MAX_VALUE} releases it. */
     private final StreamApplier applier;
-    /** Tracks the expiry times in the target, so it must learn the times that a repair writes. */
-    private final TargetExpiries expiries;
+    /** Decides and tracks the expiry times that a repair writes. */
+    private final CatchUp catchUp;
     /** The current batch: values that have been read, and wait for the stream to reach {@code holdOffset}. */
     private final Map<DatabaseKey, SourceReader.Value> pendingValues = new HashMap<>();
 
@@ -79,12 +79,12 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
             CopySession session,
             StreamApplier applier,
             SuspectKeys suspectKeys,
-            TargetExpiries expiries,
+            CatchUp catchUp,
             ShardRecordWriter recordWriter,
             @Nullable SlotMigrationCoordinator migrations) {
         this.session = session;
         this.applier = applier;
-        this.expiries = expiries;
+        this.catchUp = catchUp;
         this.suspectKeys = suspectKeys;
         this.recordWriter = recordWriter;
         this.migrations = migrations;
@@ -102,12 +102,14 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     }
 
     /**
-     * Takes one step: reads the next batch, writes it once the stream has reached the hold offset, or drops it after a timeout. Do not call
-     * it while the copy lags: a lagging copy postpones all expiry times, but a repair writes the true times.
+     * Takes one step: reads the next batch, writes it once the stream has reached the hold offset, or drops it after a timeout.
      *
      * @param generation the shard's replication stream, as buffered on disk
+     * @param mayRead whether to begin a batch
+     * @param lagMillis how long the stream needs to reach the offset of a read
      */
-    void advance(Generation generation) throws RetryLaterException, InterruptedException {
+    void advance(Generation generation, boolean mayRead, long lagMillis)
+            throws RetryLaterException, InterruptedException {
         Latencies latencies = session.latencies();
         if (pendingValues.isEmpty()) {
             int batchSize = latencies.total().scaleBatchSize(BATCH_KEYS);
@@ -120,7 +122,8 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
             long pauseMillis = applier.appliedOffset() < generation.endOffset()
                     ? 4 * latencies.total().millis()
                     : 0;
-            if (!suspectKeys.isEmpty()
+            if (mayRead
+                    && !suspectKeys.isEmpty()
                     && context.nowNanos() - batchStartNanos
                             >= READ_INTERVAL_NANOS + TimeUnit.MILLISECONDS.toNanos(pauseMillis)) {
                 readValues(suspectKeys.oldest(batchSize));
@@ -128,7 +131,8 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         } else if (applier.hasPassed(holdOffset)) {
             applier.drain();
             completeBatch(generation);
-        } else if (context.nowNanos() - batchStartNanos > context.timeout().toNanos()) {
+        } else if (context.nowNanos() - batchStartNanos
+                > context.timeout().plusMillis(lagMillis).toNanos()) {
             discardValues("the stream has not come as far as the source said");
         }
         if (!repaired.isEmpty()
@@ -261,7 +265,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         writeValues(batch);
         for (SourceReader.Value value : batch) {
             suspectKeys.markRepaired(value.key());
-            expiries.record(value.key(), value.expireAtMillis());
+
             repaired.add(value.key());
         }
         if (batch.size() > BATCH_KEYS / 2) {
@@ -283,8 +287,11 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     }
 
     private void writeValues(List<SourceReader.Value> batch) throws RetryLaterException, InterruptedException {
-        writer.put(batch.stream()
-                .map(value -> new ValueWriter.Value(value.key(), value.payload(), value.expireAtMillis()))
-                .toList());
+        List<ValueWriter.Value> values = new ArrayList<>();
+        for (SourceReader.Value value : batch) {
+            values.add(new ValueWriter.Value(
+                    value.key(), value.payload(), catchUp.prepareRepair(value.key(), value.expireAtMillis())));
+        }
+        writer.put(values);
     }
 }

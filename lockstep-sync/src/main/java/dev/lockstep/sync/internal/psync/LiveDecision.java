@@ -70,13 +70,18 @@ final class LiveDecision {
                     ? Step.FALL_BEHIND
                     : Step.STAY;
         }
-        boolean hasCaughtUp = stream.isStreaming()
-                && stream.isKeepingUp()
-                && stream.slotsSettled()
-                && reachedSource
-                && stream.lagMillis()
-                        <= CAUGHT_UP_LAG_MILLIS + stream.latencies().allowanceMillis();
+        boolean hasCaughtUp =
+                stream.isStreaming() && stream.isKeepingUp() && stream.slotsSettled() && reachedSource && !lags(stream);
         return hasCaughtUp ? Step.RESTORE_TIMES : Step.STAY;
+    }
+
+    private static boolean lags(StreamStatus stream) {
+        return stream.lagMillis() > CAUGHT_UP_LAG_MILLIS + stream.latencies().allowanceMillis();
+    }
+
+    /** Whether suspect keys may be repaired before the copy has caught up, which behind a slow replica it may never do. */
+    static boolean mayRepairWithGrace(Stage stage, StreamStatus stream) {
+        return stage == Stage.DELAYING && stream.isStreaming() && stream.slotsSettled() && lags(stream);
     }
 
     /** Whether suspect keys may be repaired, which writes their true expiry times. */

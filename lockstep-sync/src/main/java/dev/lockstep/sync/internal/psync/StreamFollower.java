@@ -156,8 +156,7 @@ final class StreamFollower {
         // The offset that the target's replicas have confirmed, and that therefore survives a failover of the target.
         DurableOffset durable =
                 new DurableOffset(session.replicaWait(), recordWriter.record().offset(), context.nowNanos());
-        KeyRepair repair =
-                new KeyRepair(session, applier, suspectKeys, lateWrites.expiries(), recordWriter, migrations);
+        KeyRepair repair = new KeyRepair(session, applier, suspectKeys, catchUp, recordWriter, migrations);
         StallDetector stallDetector =
                 new StallDetector(generation.endOffset() - applier.appliedOffset(), context.nowNanos());
         // Whether this shard's stream covers exactly the slots that the shard owns, with no import in progress.
@@ -218,12 +217,15 @@ final class StreamFollower {
             // New keys may become suspect all the time. So prompt repairs are enough to go live.
             boolean repairKeepsUp = false;
             if (LiveDecision.mayRepair(catchUp.stage())) {
-                repair.advance(generation);
+                repair.advance(generation, /* mayRead= */ true, lagMillis);
                 repairKeepsUp = !repair.isDone()
                         && repairDelay.isKeepingUp(
                                 suspectKeys.consistentOffset(),
                                 applier.appliedOffset(),
                                 2 * latencies.allowanceMillis());
+            } else if (LiveDecision.mayRepairWithGrace(catchUp.stage(), stream)) {
+                // Reading blocks this thread, so it must neither hold up a backlog nor wait on a congested link.
+                repair.advance(generation, isKeepingUp && !timeline.isReplyOverdue(), lagMillis);
             } else {
                 repair.suspend();
             }

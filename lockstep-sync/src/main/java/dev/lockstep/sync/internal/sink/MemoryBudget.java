@@ -23,10 +23,8 @@ public final class MemoryBudget {
         QUEUE(8),
         /** The names of keys that may differ in the target and must be copied again. */
         SUSPECT_KEYS(4),
-        /**
-         * The values of the keys that are copied again. A lagging copy reads no such values, so this budget overlaps with the next one.
-         */
-        REPAIRS(8),
+        /** The values of the keys that are copied again. */
+        REPAIRS(10),
 
         /** While the copy lags: the keys whose expiry times were extended by a grace period. */
         GRACED_KEYS(12),

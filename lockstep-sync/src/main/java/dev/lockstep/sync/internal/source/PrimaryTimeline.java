@@ -102,6 +102,10 @@ public final class PrimaryTimeline {
         return sinceNanos == null ? 0 : millisSince(sinceNanos);
     }
 
+    public synchronized boolean isReplyOverdue() {
+        return overdueSinceNanos() != null;
+    }
+
     private @Nullable Long overdueSinceNanos() {
         Long oldestNanos = stalledSinceNanos == null ? unansweredNanos.peek() : stalledSinceNanos;
         return oldestNanos != null && millisSince(oldestNanos) > OVERDUE_MILLIS ? oldestNanos : null;
