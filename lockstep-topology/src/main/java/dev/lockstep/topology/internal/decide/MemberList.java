@@ -55,17 +55,26 @@ public record MemberList(
                 || (stage == Stage.UNFORMED && other.stage == Stage.UNFORMED);
     }
 
-    /** One data node does not join two formed deployments: it may have moved from one to the other, or have a reused address. */
+    /** One replica or cluster node does not join two formed deployments: it may have moved, or have a reused address. */
     private boolean sharesMembersWith(MemberList other) {
         List<String> shared = ids.stream().filter(other.ids::contains).limit(2).toList();
         boolean bothFormed =
                 stage == Stage.JOINED && other.stage == Stage.JOINED && Math.min(ids.size(), other.ids.size()) > 2;
-        return shared.size() == 1 ? !bothFormed || shared.get(0).startsWith(PEER_PREFIX) : !shared.isEmpty();
+        return shared.size() == 1
+                ? !bothFormed
+                        || shared.get(0).startsWith(PEER_PREFIX)
+                        || monitorsReplicaOf(other)
+                        || other.monitorsReplicaOf(this)
+                : !shared.isEmpty();
+    }
+
+    private boolean monitorsReplicaOf(MemberList other) {
+        return primary != null && other.replicas.contains(primary);
     }
 
     /** Sentinels list dead replicas for ever, so a replica's address counts only for a sentinel that has nothing better to show. */
     private boolean monitorsNodeOf(MemberList other) {
         return primary != null
-                && (primary.equals(other.primary) || (stage != Stage.JOINED && other.replicas.contains(primary)));
+                && (primary.equals(other.primary) || (stage != Stage.JOINED && monitorsReplicaOf(other)));
     }
 }

@@ -108,6 +108,15 @@ class DeploymentSelectorTest {
     }
 
     @Test
+    void two_sentinels_belong_together_if_one_monitors_the_others_replica() {
+        switchesAt(
+                sentinel("a", "1", "p", Set.of("primary-run", "replica-run"), "2@b"),
+                sentinel("b", "2", "gone", Set.of("replica-run"), "1@a"));
+
+        assertThat(selector.strays()).isEmpty();
+    }
+
+    @Test
     void one_data_node_in_common_does_not_join_two_groups() {
         switchesAt(sentinel("a", "our-a", "p", Set.of("our-run", "their-run"), "our-c@c"), ours("b"), theirs("c"));
 
