@@ -7,10 +7,14 @@ import dev.lockstep.sync.SyncException;
  */
 final class Retries {
 
-    private static final long PAUSE_MILLIS = 20;
+    private static final long PAUSE_MILLIS = 60;
+
+    /** A MOVED and an ASK are followed at once, since the slot may move on during a pause. */
+    private static final int ATTEMPTS_PER_PAUSE = 3;
 
     private final Side side;
     private long lastSuccessNanos;
+    private int failures;
 
     Retries(Side side) {
         this.side = side;
@@ -32,6 +36,8 @@ final class Retries {
             throw new SyncException("The " + side + " cannot be read: " + failure + ". It was tried for "
                     + side.retryTimeout().toSeconds() + " s; when its servers answer again, run this again");
         }
-        Thread.sleep(PAUSE_MILLIS);
+        if (++failures % ATTEMPTS_PER_PAUSE == 0) {
+            Thread.sleep(PAUSE_MILLIS);
+        }
     }
 }
