@@ -87,6 +87,23 @@ class TargetIdentityIT {
         }
     }
 
+    @Tag("long")
+    @Test
+    void aTieBetweenTwoGroupsPinsNeitherIfTheFirstHoldsKeys() {
+        try (LocalDeployment target = LocalRedis.sentinel().replicas(1).start();
+                LocalDeployment other = LocalRedis.sentinel().replicas(1).start()) {
+            Copies.fill(other, THEIR_KEYS, 10, 1);
+            String uri = "redis-sentinel://127.0.0.1:%d,127.0.0.1:%d#mymaster"
+                    .formatted(
+                            other.sentinels().get(0).port(),
+                            target.sentinels().get(0).port());
+
+            assertThatThrownBy(copyTo(uri).pinTarget(true)::start)
+                    .hasMessageContaining("expected one deployment to pin");
+            assertThat(other.primary().command("DBSIZE")).isEqualTo(10L);
+        }
+    }
+
     private void refuses(LocalDeployment other, String uri, LocalDeployment target, Runnable moveAddress)
             throws InterruptedException {
         Copies.fill(other, THEIR_KEYS, 10, 1);

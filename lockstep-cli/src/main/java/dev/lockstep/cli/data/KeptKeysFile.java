@@ -2,6 +2,7 @@ package dev.lockstep.cli.data;
 
 import dev.lockstep.sync.KeptKey;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -36,7 +37,13 @@ final class KeptKeysFile implements Closeable {
             if (Files.isRegularFile(path)) {
                 requireEmptyOrPreviousReport();
             }
-            collections = Files.newBufferedWriter(path);
+            collections = Channels.newWriter(
+                    OwnerOnly.open(
+                            path,
+                            StandardOpenOption.CREATE,
+                            StandardOpenOption.TRUNCATE_EXISTING,
+                            StandardOpenOption.WRITE),
+                    StandardCharsets.UTF_8);
             collections.write(HEADER);
             spill = FileChannel.open(
                     Files.createTempFile("lockstep-kept", null),

@@ -4,6 +4,7 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -72,6 +73,18 @@ public final class TargetPin {
     /** Why the copy must not write to the deployment whose slot 0 this node owns; null if it may. Changes nothing. */
     public synchronized @Nullable String rejectionReason(ServerConnection node)
             throws RetryLaterException, InterruptedException {
+        List<NodeAddress> strays =
+                target.deployment().seeds().stream().filter(target::isStray).toList();
+        if (options.pinsTarget
+                && pinned == null
+                && 2 * strays.size() >= target.deployment().seeds().size()
+                && TargetIdentity.holdsKeys(target, node)
+                && node.call("HGETALL", options.selection.metadataKeys().recordsKey())
+                        .elements()
+                        .isEmpty()) {
+            return node + " holds keys, and another deployment answers at " + strays
+                    + "; expected one deployment to pin (--pin-target). Remove the wrong addresses from the target's URI";
+        }
         // The keys are read first: a process that refills the target stores its IDs before any key.
         if (pinned == null
                 || !TargetIdentity.holdsKeys(target, node)

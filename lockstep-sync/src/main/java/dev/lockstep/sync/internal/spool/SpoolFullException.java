@@ -7,6 +7,6 @@ public final class SpoolFullException extends IOException {
 
     SpoolFullException(long wantedBytes, long usedBytes, long limitBytes) {
         super("the spool has " + usedBytes + " of at most " + limitBytes + " bytes and cannot take " + wantedBytes
-                + " more; let the target catch up, or allow a larger spool");
+                + " more; let the target catch up, or allow a larger spool (--spool-size)");
     }
 }
