@@ -198,6 +198,25 @@ class LagIT {
     }
 
     @Test
+    void aSourceThatDiesWhileTheCopyLagsLeavesTrueExpiryTimes() throws InterruptedException {
+        try (LocalDeployment source = startWithReplica();
+                LocalDeployment target = startTarget(0);
+                Sync sync = Copies.inStep(Copies.slow(source, target, folder), BOUND)) {
+            source.link(source.primary(), source.replicas().get(0)).slow(Duration.ofSeconds(2));
+            await(() -> {
+                run(source, "SET lock held PX " + LONG_TTL);
+                return ExpiryGrace.hasGrace((Long) target.primary().command("PTTL", "lock"));
+            });
+
+            source.dataNodes().forEach(LocalServer::kill);
+
+            await(() -> (Long) target.primary().command("PTTL", "lock") <= Long.parseLong(LONG_TTL));
+            assertThat(target.primary().command("GET", "lock")).isEqualTo("held");
+            assertThat(lane(sync).phase()).isEqualTo(SyncProgress.Phase.CATCH_UP);
+        }
+    }
+
+    @Test
     void keysThatAreNewOrRenewedInTimeAreNotReadAgain() throws InterruptedException {
         try (LocalDeployment source = startWithReplica();
                 LocalDeployment target = startTarget(0);

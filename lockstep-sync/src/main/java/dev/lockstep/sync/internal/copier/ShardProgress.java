@@ -59,6 +59,9 @@ public final class ShardProgress {
      */
     private @Nullable Long behindSinceNanos;
 
+    /** As {@code appliedOffset}, but ignoring keys that await repair. It decides the phase, since a distant copy may always have some. */
+    private long processedOffset;
+
     /** Up to when the target had all writes before this session; null if that is unknown. It dates the writes before the first poll. */
     private @Nullable Long syncedAtNanos;
 
@@ -109,7 +112,7 @@ public final class ShardProgress {
     }
 
     private SyncProgress.Phase withLag(SyncProgress.Phase recorded) {
-        return recorded == SyncProgress.Phase.LIVE && primaryLagMillis(appliedOffset) > maxLiveLagMillis
+        return recorded == SyncProgress.Phase.LIVE && primaryLagMillis(processedOffset) > maxLiveLagMillis
                 ? SyncProgress.Phase.CATCH_UP
                 : recorded;
     }
@@ -133,6 +136,7 @@ public final class ShardProgress {
      */
     public synchronized void onStreamStart(long offset, @Nullable Duration syncedAgo) {
         appliedOffset = offset;
+        processedOffset = offset;
 
         syncedAtNanos = syncedAgo == null ? null : (Long) (nanoClock.getAsLong() - syncedAgo.toNanos());
     }
@@ -172,6 +176,7 @@ public final class ShardProgress {
                 : sessionUnits - lastSessionUnits; // a new session counts from 0
         lastSessionUnits = sessionUnits;
 
+        this.processedOffset = processedOffset;
         advance(consistentOffset, endOffset, lagNanos, nowNanos);
         return Math.max(lagMillis, primaryLagMillis(processedOffset));
     }

@@ -16,6 +16,7 @@ import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.TargetSweep;
 import dev.lockstep.sync.internal.source.PrimaryTimeline;
 import dev.lockstep.sync.internal.spool.Generation;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
@@ -38,6 +39,9 @@ final class CatchUp implements StreamApplier.Inspector {
     private static final Logger LOG = LoggerFactory.getLogger(CatchUp.class);
     /** Beyond this many keys with grace, removing it takes a scan of the target. */
     private static final int MAX_LISTED_KEYS = 100_000;
+
+    /** After so long without a write or a reply the source may be gone for good, and the target must be fit to replace it. */
+    private static final Duration SOURCE_SILENCE = Duration.ofSeconds(5);
 
     /** Work that is done page by page, so that the stream's new expiry times need not wait for its end. */
     private interface PagedTask {
@@ -71,6 +75,7 @@ final class CatchUp implements StreamApplier.Inspector {
     /** The keys that may have grace; null if any key may. */
     private @Nullable Set<DatabaseKey> keysWithGrace;
 
+    private long lastWriteNanos;
     private @Nullable PagedTask restoreTask;
     private Stage stage = Stage.DELAYING;
 
@@ -89,6 +94,7 @@ final class CatchUp implements StreamApplier.Inspector {
         this.expiringKeys = expiringKeys;
         this.generation = generation;
         this.context = session.context();
+        this.lastWriteNanos = context.nowNanos();
         if (recordWriter.phase() == ShardRecord.Phase.CATCH_UP) {
             planner.delayExpiry(true); // every time since the full copy has grace
         } else {
@@ -112,7 +118,7 @@ final class CatchUp implements StreamApplier.Inspector {
         if (LiveDecision.mayRepair(stage) || units.stream().allMatch(ReplicationUnit::isEmpty)) {
             return;
         }
-        recordBehind();
+        beforeWrite();
         for (ReplicationUnit unit : units) {
             for (int i = 0; i < unit.commandCount(); i++) {
                 trackGrace(unit.command(i), unit.database(i));
@@ -124,7 +130,7 @@ final class CatchUp implements StreamApplier.Inspector {
     long prepareRepair(DatabaseKey key, long expireAtMillis) throws RetryLaterException, InterruptedException {
         long millis = expireAtMillis;
         if (millis >= 0 && planner.delaysExpiry()) {
-            recordBehind();
+            beforeWrite();
             listWithGrace(key);
             expiringKeys.add(key);
             millis = ExpiryGrace.withGrace(millis);
@@ -133,8 +139,12 @@ final class CatchUp implements StreamApplier.Inspector {
         return millis;
     }
 
-    /** Must precede the first time that is written with grace. */
-    private void recordBehind() throws RetryLaterException, InterruptedException {
+    /** Must precede each write that may have grace. */
+    private void beforeWrite() throws RetryLaterException, InterruptedException {
+        lastWriteNanos = context.nowNanos();
+        if (stage == Stage.DELAYING) {
+            restoreTask = null; // the source is back
+        }
         if (recordWriter.isLive() && planner.delaysExpiry()) {
             recordWriter.writePhase(ShardRecord.Phase.BEHIND);
         }
@@ -171,7 +181,7 @@ final class CatchUp implements StreamApplier.Inspector {
 
     /**
      * Changes the stage if the stream's status calls for it. DELAYING ends when the copy keeps up and has reached the source's polled
-     * offset. Any other stage falls back to DELAYING when the lag grows or the stream stops. During RESTORING, each call also restores one
+     * offset. Any other stage falls back to DELAYING when the lag grows or the stream stops. During RESTORING, and once the source is gone, each call also restores one
      * page of expiry times.
      */
     void advance(StreamApplier applier, LiveDecision.StreamStatus stream)
@@ -185,6 +195,8 @@ final class CatchUp implements StreamApplier.Inspector {
             planner.delayExpiry(false);
             restoreTask = newRestoreTask();
             transitionTo(Stage.RESTORING);
+        } else if (restoreTask == null && mayKeepGraceForever()) {
+            restoreTask = newRestoreTask();
         }
         if (restoreTask != null) {
             applier.drain();
@@ -196,7 +208,13 @@ final class CatchUp implements StreamApplier.Inspector {
                 restoreTask = null;
                 expiringKeys.close();
                 keysWithGrace = new HashSet<>();
-                transitionTo(Stage.REPAIRING);
+                if (stage == Stage.RESTORING) {
+                    transitionTo(Stage.REPAIRING);
+                } else {
+                    LOG.warn(
+                            "Source shard {} does not answer. Its keys in the target have their true expiry times again",
+                            session.shardNumber());
+                }
             }
         }
     }
@@ -217,6 +235,14 @@ final class CatchUp implements StreamApplier.Inspector {
             recordWriter.writePhase(ShardRecord.Phase.BEHIND);
             fallBehind();
         }
+    }
+
+    private boolean mayKeepGraceForever() {
+        return stage == Stage.DELAYING
+                && recordWriter.phase() == ShardRecord.Phase.BEHIND
+                && (keysWithGrace == null || !keysWithGrace.isEmpty())
+                && context.nowNanos() - lastWriteNanos > SOURCE_SILENCE.toNanos()
+                && session.source().timeline().silenceMillis() > SOURCE_SILENCE.toMillis();
     }
 
     private boolean hasReachedSource(StreamApplier applier) {
@@ -281,7 +307,7 @@ final class CatchUp implements StreamApplier.Inspector {
 
     /** Whether the copy may block until more of the stream arrives, because it has no pages to restore. */
     boolean mayWaitForStream() {
-        return stage != Stage.RESTORING;
+        return restoreTask == null;
     }
 
     boolean isLive() {

@@ -46,6 +46,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
 
     private static final Logger LOG = LoggerFactory.getLogger(KeyRepair.class);
     private static final long READ_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long SLOW_LINK_WAIT_NANOS = TimeUnit.SECONDS.toNanos(10);
     private static final int BATCH_KEYS = 2_000;
 
     private final SuspectKeys suspectKeys;
@@ -71,6 +72,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
 
     private long batchStartNanos;
     private long lastPersistNanos;
+    private long lastPromptReplyNanos;
     /** The highest offset of the values, at which the stream is held. */
     private long holdOffset;
 
@@ -95,6 +97,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         this.translator = new KeyTranslator(source, context.selection());
         this.batchStartNanos = context.nowNanos() - READ_INTERVAL_NANOS;
         this.lastPersistNanos = batchStartNanos;
+        this.lastPromptReplyNanos = batchStartNanos;
     }
 
     boolean isDone() {
@@ -122,7 +125,8 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
             long pauseMillis = applier.appliedOffset() < generation.endOffset()
                     ? 4 * latencies.total().millis()
                     : 0;
-            if (mayRead
+            if (canAffordRead()
+                    && mayRead
                     && !suspectKeys.isEmpty()
                     && context.nowNanos() - batchStartNanos
                             >= READ_INTERVAL_NANOS + TimeUnit.MILLISECONDS.toNanos(pauseMillis)) {
@@ -140,6 +144,20 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
                         >= TimeUnit.MILLISECONDS.toNanos(4 * latencies.allowanceMillis())) {
             persistRepairs();
         }
+    }
+
+    /**
+     * A read holds up the stream for two round trips. On a link that has just become slow, that would make more keys expire. So it waits
+     * until the frequently renewed keys have got grace.
+     */
+    private boolean canAffordRead() {
+        long delayMillis = session.source().timeline().replyDelayMillis();
+        if (delayMillis == 0) {
+            lastPromptReplyNanos = context.nowNanos();
+            return true;
+        }
+        return context.nowNanos() - lastPromptReplyNanos > SLOW_LINK_WAIT_NANOS
+                && delayMillis < context.timeout().toMillis() / 4;
     }
 
     /** Whether this shard's stream currently carries the writes of the slot. */

@@ -67,7 +67,11 @@ final class LateWriteRepairs {
 
     private boolean canRead(DatabaseKey key) throws InterruptedException {
         KeySelection selection = session.context().selection();
-        if (!hasTestedRead && session.context().nowNanos() - nextReadNanos >= 0 && selection.selectsUserKey(key)) {
+        // The test holds up the stream, so it is skipped while the link is slow.
+        if (!hasTestedRead
+                && session.source().timeline().replyDelayMillis() == 0
+                && session.context().nowNanos() - nextReadNanos >= 0
+                && selection.selectsUserKey(key)) {
             hasTestedRead = true;
             try {
                 new KeyTranslator(session.reader(), selection).read(List.of(key));

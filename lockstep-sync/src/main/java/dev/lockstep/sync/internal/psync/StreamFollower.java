@@ -224,8 +224,7 @@ final class StreamFollower {
                                 applier.appliedOffset(),
                                 2 * latencies.allowanceMillis());
             } else if (LiveDecision.mayRepairWithGrace(catchUp.stage(), stream)) {
-                // Reading blocks this thread, so it must neither hold up a backlog nor wait on a congested link.
-                repair.advance(generation, isKeepingUp && !timeline.isReplyOverdue(), lagMillis);
+                repair.advance(generation, /* mayRead= */ isKeepingUp, lagMillis);
             } else {
                 repair.suspend();
             }

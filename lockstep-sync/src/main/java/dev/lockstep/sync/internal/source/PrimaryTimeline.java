@@ -41,8 +41,11 @@ public final class PrimaryTimeline {
     /** When the oldest poll was sent that was overdue at a disconnect; null once another poll is answered. */
     private @Nullable Long stalledSinceNanos;
 
+    private long lastReplyNanos;
+
     public PrimaryTimeline(LongSupplier nanoClock) {
         this.nanoClock = nanoClock;
+        this.lastReplyNanos = nanoClock.getAsLong();
     }
 
     public synchronized void onPollSent() {
@@ -63,6 +66,7 @@ public final class PrimaryTimeline {
                     : new Sample(position, earlier.sentNanos(), serverMillis);
         }
         stalledSinceNanos = null;
+        lastReplyNanos = nanoClock.getAsLong();
         replaced.clear();
         spansByOffset.put(position.offset(), new Span(first, sample));
         if (spansByOffset.size() > MAX_ENTRIES) {
@@ -102,8 +106,14 @@ public final class PrimaryTimeline {
         return sinceNanos == null ? 0 : millisSince(sinceNanos);
     }
 
-    public synchronized boolean isReplyOverdue() {
-        return overdueSinceNanos() != null;
+    /** How long an overdue poll has waited for its reply; 0 if there is none. */
+    public long replyDelayMillis() {
+        return lagMillis(Long.MAX_VALUE);
+    }
+
+    /** How long the primary has not answered. */
+    public synchronized long silenceMillis() {
+        return millisSince(lastReplyNanos);
     }
 
     private @Nullable Long overdueSinceNanos() {

@@ -127,5 +127,9 @@ class ShardProgressTest {
 
         progress.setMaxLiveLag(1_000);
         assertThat(progress.toLane().phase()).isEqualTo(SyncProgress.Phase.CATCH_UP);
+        progress.onStreamProgress(100, 150, 150, 2);
+        assertThat(progress.toLane().phase())
+                .as("while only a repair is pending")
+                .isEqualTo(SyncProgress.Phase.LIVE);
     }
 }
