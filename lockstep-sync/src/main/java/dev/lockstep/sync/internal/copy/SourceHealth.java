@@ -8,8 +8,8 @@ import dev.lockstep.topology.Shard;
 import java.util.Objects;
 
 /**
- * Adds source-side problems to the progress of a shard after its full copy. A copy may miss writes although it has applied everything it received: the
- * primary may be unreachable, or the application may write to another one.
+ * Adds source-side problems to the progress of a shard after its full copy. A copy may miss writes although it has applied everything it
+ * received: the primary may be unreachable, or the application may write to another one.
  */
 final class SourceHealth {
 

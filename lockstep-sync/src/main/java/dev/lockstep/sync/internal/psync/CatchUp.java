@@ -181,8 +181,8 @@ final class CatchUp implements StreamApplier.Inspector {
 
     /**
      * Changes the stage if the stream's status calls for it. DELAYING ends when the copy keeps up and has reached the source's polled
-     * offset. Any other stage falls back to DELAYING when the lag grows or the stream stops. During RESTORING, and once the source is gone, each call also restores one
-     * page of expiry times.
+     * offset. Any other stage falls back to DELAYING when the lag grows or the stream stops. During RESTORING, and once the source is
+     * gone, each call also restores one page of expiry times.
      */
     void advance(StreamApplier applier, LiveDecision.StreamStatus stream)
             throws RetryLaterException, InterruptedException {
