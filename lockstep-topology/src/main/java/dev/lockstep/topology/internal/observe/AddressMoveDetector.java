@@ -76,6 +76,9 @@ final class AddressMoveDetector {
     /** Whether the minute of test connections is running. */
     private boolean windowOpen;
 
+    /** Whether the primary has been replaced since the window opened. */
+    private boolean replacedInWindow;
+
     private boolean probeInFlight;
     private long windowStartNanos;
     private long lastProbeNanos;
@@ -103,6 +106,7 @@ final class AddressMoveDetector {
         if (before != null && (replaced || latest.replicaCount() < before.replicaCount())) {
             formerHistory = replaced ? before.status.history() : formerHistory;
             windowOpen = true;
+            replacedInWindow |= replaced;
             LOG.debug(
                     "{} {}; checking where new connections lead",
                     primary.address(),
@@ -114,6 +118,7 @@ final class AddressMoveDetector {
         }
         if (windowOpen && nowNanos - windowStartNanos >= PROBE_WINDOW_NANOS) {
             windowOpen = false;
+            replacedInWindow = false;
             LOG.debug("No longer checking where new connections to {} lead", primary.address());
         }
         if (!windowOpen || probeInFlight) {
@@ -215,7 +220,8 @@ final class AddressMoveDetector {
     /**
      * Whether the observed primary should replace the current primary. It should if it descends from the current primary. It should not if
      * it is an ancestor, or was abandoned earlier. Otherwise it should if it has more replicas, or has the former primary's data while the
-     * current primary does not.
+     * current primary does not. But a replica that has just been promoted is not left for an unrelated history: that is likely the
+     * restarted former primary, which other replicas may still follow.
      *
      * <p>If neither server reports a history, several consecutive mismatches decide.
      */
@@ -232,6 +238,12 @@ final class AddressMoveDetector {
         boolean hasFormerData = former != null
                 && (history.equals(former) || histories.isDescendant(history, former))
                 && !histories.areRelated(currentHistory, former);
+        if (replacedInWindow
+                && former != null
+                && histories.isDescendant(currentHistory, former)
+                && !histories.areRelated(history, former)) {
+            return false;
+        }
         return histories.isDescendant(history, currentHistory)
                 || (!histories.isDescendant(currentHistory, history)
                         && !abandonedHistories.contains(history)
