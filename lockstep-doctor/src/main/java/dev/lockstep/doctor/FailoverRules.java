@@ -6,12 +6,14 @@ import static dev.lockstep.doctor.Query.SETTINGS;
 
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.HistoryGraph;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Health check rules on whether a replica can safely take over.
@@ -33,6 +35,10 @@ final class FailoverRules {
             Rule.ofConfig("replica-drops-keys", Set.of(INFO, SETTINGS), FailoverRules::replicaDropsKeys),
             Rule.ofConfig("renamed-commands", Set.of(COMMANDS), FailoverRules::renamedCommands),
             Rule.ofConfig("one-host", Set.of(), FailoverRules::oneHost));
+
+    private static final String CHECK_ADDRESSES =
+            "Their data is unrelated, so the addresses may lead to two deployments. If so, correct the URI or its DNS records."
+                    + " Make a server a replica only if it is yours, and you have saved its data";
 
     private FailoverRules() {}
 
@@ -58,11 +64,34 @@ final class FailoverRules {
                             second.where(),
                             "replica " + second.where() + " says that it is a primary",
                             "Applications may write to either one. The one that is made a replica loses all that only it has",
-                            primary == null || !primaries.contains(primary) || facts.isCluster()
-                                    ? FixText.of(
-                                            "If it lasts, see which of them has the data before you make the other one its replica")
-                                    : new SplitBrainFix(facts, primaries).text()));
+                            secondPrimaryFix(facts, primary, primaries)));
         }
+    }
+
+    private static FixText secondPrimaryFix(ObservedFacts facts, @Nullable Server primary, List<Server> primaries) {
+        if (primary == null || !primaries.contains(primary) || facts.isCluster()) {
+            return FixText.of("If it lasts, see which of them has the data before you make the other one its replica");
+        }
+        return primaries.stream().anyMatch(other -> other.keys() > 0 && isUnrelatedSeed(facts, other, primary))
+                ? FixText.of(CHECK_ADDRESSES)
+                : new SplitBrainFix(facts, primaries).text();
+    }
+
+    /** Whether only the URI puts this server into the deployment: there are no sentinels, and it shares no history with the primary. */
+    private static boolean isUnrelatedSeed(ObservedFacts facts, Server server, Server primary) {
+        ReplicationInfo info = server.node().info();
+        ReplicationInfo primaryInfo = primary.node().info();
+        if (facts.deployment().mode() != Deployment.Mode.STANDALONE
+                || !facts.deployment().seeds().contains(server.address())
+                || info == null
+                || primaryInfo == null) {
+            return false;
+        }
+        HistoryGraph histories = new HistoryGraph();
+        histories.learn(info);
+        histories.learn(primaryInfo);
+        return !histories.areRelated(
+                info.position().history(), primaryInfo.position().history());
     }
 
     /**
@@ -93,13 +122,16 @@ final class FailoverRules {
                             "replica " + replica.where() + " follows another primary, " + info.primary(),
                             "It serves that server's data, which replaces all data of " + shard.where()
                                     + " if it takes over",
-                            new FixText()
-                                    .addOptIn(
-                                            "To replace its copy of " + info.primary()
-                                                    + ", which then has one replica fewer",
-                                            PromotionCommands.optInIfTranslated(
-                                                    facts, PromotionCommands.replicaOf(replica, primary.address())))
-                                    .add(PromotionCommands.PERSIST_ROLES_ADVICE));
+                            isUnrelatedSeed(facts, replica, primary)
+                                    ? FixText.of(CHECK_ADDRESSES)
+                                    : new FixText()
+                                            .addOptIn(
+                                                    "To replace its copy of " + info.primary()
+                                                            + ", which then has one replica fewer",
+                                                    PromotionCommands.optInIfTranslated(
+                                                            facts,
+                                                            PromotionCommands.replicaOf(replica, primary.address())))
+                                            .add(PromotionCommands.PERSIST_ROLES_ADVICE));
                 }
             }
         }

@@ -379,6 +379,12 @@ A client that asks this address may read and write the data of the other deploym
     访问该地址的客户端可能读写另一个部署的数据
 Remove the address from all URIs, or correct its DNS record
     请从所有 URI 中删除该地址，或更正其 DNS 记录
+Their data is unrelated, so the addresses may lead to two deployments
+    它们的数据互不相关，因此这些地址可能通向两个部署
+If so, correct the URI or its DNS records
+    如果是这样，请更正 URI 或其 DNS 记录
+Make a server a replica only if it is yours, and you have saved its data
+    只有确认服务器属于本部署并已保存其数据后，才可将它设为副本
 Do not join the two deployments: one would lose its data
     不要合并这两个部署：其中一个会丢失数据
 new connections to {} reach two primaries with different data

@@ -11,6 +11,7 @@ import dev.lockstep.topology.internal.probe.ProbeContext;
 import dev.lockstep.topology.internal.probe.UnkeptReason;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
@@ -25,11 +26,13 @@ sealed interface Shards permits SingleShard, ClusterShards {
     }
 
     static DeploymentSelector newSelector(ProbeContext context) {
-        return new DeploymentSelector(
-                context.deployment().seeds(),
-                context.connectTimeoutNanos(),
-                warning -> LoggerFactory.getLogger(DeploymentSelector.class)
-                        .warn("{}: {}", context.deployment(), warning));
+        return new DeploymentSelector(context.deployment().seeds(), context.connectTimeoutNanos(), warnings(context));
+    }
+
+    /** Logs the warnings about addresses that lead to another deployment. */
+    static Consumer<String> warnings(ProbeContext context) {
+        return warning ->
+                LoggerFactory.getLogger(DeploymentSelector.class).warn("{}: {}", context.deployment(), warning);
     }
 
     /** Sends the polls that are due, and decides on the primaries. Returns when to call again, in nanoseconds of the same clock. */

@@ -16,6 +16,7 @@ import dev.lockstep.topology.internal.decide.AnnouncedAddress;
 import dev.lockstep.topology.internal.decide.IsolationDetector;
 import dev.lockstep.topology.internal.decide.NamedPrimary;
 import dev.lockstep.topology.internal.decide.PrimaryDecision;
+import dev.lockstep.topology.internal.decide.UnrelatedSeedDetector;
 import dev.lockstep.topology.internal.probe.NodeProbe;
 import dev.lockstep.topology.internal.probe.ProbeContext;
 import dev.lockstep.topology.internal.probe.UnkeptReason;
@@ -59,6 +60,8 @@ final class SingleShard implements Shards {
     private final AddressMoveDetector moveDetector;
     /** After a failover to a discovered address, reconnects to the seeds until a seed leads to the new primary. */
     private final SeedReconnector seedReconnector;
+    /** Without sentinels, warns of a seed that may belong to another deployment. */
+    private final UnrelatedSeedDetector unrelatedSeeds;
     /** The run id of the process that answered last at each address. */
     private final Map<NodeAddress, String> runIdByAddress = new HashMap<>();
 
@@ -82,6 +85,7 @@ final class SingleShard implements Shards {
                 new ShardTracker(name != null ? name : deployment.seeds().get(0).toString(), context, this::diagnosis);
         this.moveDetector = new AddressMoveDetector(context, this::onBetterPrimary);
         this.seedReconnector = new SeedReconnector(context, nodes);
+        this.unrelatedSeeds = new UnrelatedSeedDetector(context.histories(), Shards.warnings(context));
     }
 
     /** Runs one cycle without blocking, and returns the time at which the next is due. */
@@ -115,6 +119,8 @@ final class SingleShard implements Shards {
         }
         if (sentinels != null) {
             detectIsolation(sentinels, nowNanos);
+        } else {
+            detectUnrelatedSeeds(nowNanos);
         }
         dueNanos = Math.min(dueNanos, nodes.redial(this::shouldRedialSeed, nowNanos));
         NodeProbe primary = standaloneClientPrimary();
@@ -125,6 +131,15 @@ final class SingleShard implements Shards {
             dueNanos = Math.min(dueNanos, moveDetector.poll(primary, nowNanos));
         }
         return primaryChanged ? nowNanos : dueNanos;
+    }
+
+    private void detectUnrelatedSeeds(long nowNanos) {
+        NodeProbe primary = nodes.get(tracker.acceptedAddress());
+        for (NodeProbe probe : tracker.members()) {
+            if (primary != null && probe != primary && isSeed(probe)) {
+                unrelatedSeeds.check(probe.state(), primary.state(), nowNanos);
+            }
+        }
     }
 
     /** Checks whether the primary may have been replaced behind a network partition. While it is unreachable, the last result stands. */
