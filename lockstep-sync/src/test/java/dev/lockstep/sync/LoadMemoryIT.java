@@ -19,6 +19,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
@@ -174,6 +175,54 @@ class LoadMemoryIT {
         limit(32 << 20);
         load.requireFit(true).run();
         assertThat(Copies.count(target, "page:")).isEqualTo(10_000);
+    }
+
+    /** Loads into a new server, with the smallest limit that the check accepts. */
+    private void assertFitsIfAccepted(Path file, long keys) throws InterruptedException {
+        try (LocalDeployment fresh = LocalRedis.standalone().start()) {
+            Load load = load(fresh, file)
+                    .with(settings -> settings.existing(Existing.WIPE))
+                    .ignoreTargetMemory(true);
+            long refused = 2 << 20;
+            long accepted = 64 << 20;
+            while (accepted - refused > 64 << 10) {
+                long limit = (refused + accepted) / 2;
+                fresh.primary().command("CONFIG", "SET", "maxmemory", "" + limit);
+                if (load.check().warnings().isEmpty()) {
+                    accepted = limit;
+                } else {
+                    refused = limit;
+                }
+            }
+            fresh.primary().command("CONFIG", "SET", "maxmemory", "" + accepted);
+
+            load.run();
+
+            assertThat(Copies.count(fresh, "page:")).isEqualTo(keys);
+        }
+    }
+
+    @Test
+    void theBuffersOfALargeRequestCount() throws Exception {
+        server.command(
+                "EVAL",
+                "for i = 1, 80000 do redis.call('XADD', 'page:1', '*', 'n', i) end"
+                        + " redis.call('XGROUP', 'CREATE', 'page:1', 'group', 0)"
+                        + " redis.call('XREADGROUP', 'GROUP', 'group', 'reader', 'STREAMS', 'page:1', '>')",
+                "0");
+        assertFitsIfAccepted(ServerFolders.snapshot(target), 1);
+
+        byte[] commands = ServerFolders.commands("SET page:1 " + "x".repeat(8 << 20), "SET page:2 x");
+        assertFitsIfAccepted(Files.write(folder.resolve("large.aof"), commands), 2);
+    }
+
+    @Test
+    void whatANewServerAllocatesForTheLoadCounts() throws Exception {
+        String elements = IntStream.range(0, 2_000).mapToObj(i -> " " + i).collect(Collectors.joining());
+        byte[] commands =
+                ServerFolders.commands(repeated(300, "PFADD page:#" + elements).toArray(String[]::new));
+
+        assertFitsIfAccepted(Files.write(folder.resolve("visitors.aof"), commands), 300);
     }
 
     @Test

@@ -99,8 +99,23 @@ final class KeySizeTable {
         recordPeak(0, 0);
     }
 
-    /** Records the peak including the buffers of a large request, which count towards the limit too. */
-    void recordPeak(long minBufferBytes, long estimatedBufferBytes) {
+    /**
+     * Records the peak while the server receives a request, whose buffers count towards the limit too.
+     *
+     * @param isCertain whether they count for the lower bound
+     */
+    void recordRequest(long requestBytes, boolean isCertain) {
+        long bufferBytes = requestBytes + layout.spareBufferBytes(requestBytes);
+        recordPeak(isCertain ? bufferBytes : 0, bufferBytes + bufferBytes / 4);
+    }
+
+    /** Records the peak after a request has run: its spare buffer stays for the next writes. */
+    void recordSpareBuffer(long requestBytes) {
+        long bufferBytes = layout.spareBufferBytes(requestBytes);
+        recordPeak(0, bufferBytes + bufferBytes / 4);
+    }
+
+    private void recordPeak(long minBufferBytes, long estimatedBufferBytes) {
         minPeakBytes = Math.max(minPeakBytes, minBytes.total - minBytes.errorMargin() + minBufferBytes);
         estimatedPeakBytes = Math.max(
                 estimatedPeakBytes,

@@ -112,14 +112,12 @@ public final class MemoryEstimator {
             size.addUncertainBytes(estimatedBytes);
         }
         size.expires = expireAtMillis >= 0;
-        long bufferBytes = value.length() + table.layout.spareBufferBytes(value.length());
-        // While the server receives the value, the request's buffers add to the peak. The first argument is added to
-        // the lower bound: the buffers are certain only for a large value that must be sent in one piece. The second
-        // is added to the estimate, with a margin of 25%.
-        table.recordPeak(
-                value.isSplittable() || value.length() < LARGE_REQUEST_BYTES ? 0 : bufferBytes,
-                bufferBytes + bufferBytes / 4);
+        // The buffers are certain only for a large value that must be sent in one piece.
+        table.recordRequest(value.length(), !value.isSplittable() && value.length() >= LARGE_REQUEST_BYTES);
         table.put(database, key, size);
+        if (value.slowRestoreBytes() == 0) {
+            table.recordSpareBuffer(value.length());
+        }
     }
 
     public void addCommand(int slot, int database, RespCommand command)
@@ -128,7 +126,14 @@ public final class MemoryEstimator {
         if (backlog != null) {
             backlog.addCommand(command);
         }
+        KeySizeTable table = command.totalBytes() < LARGE_REQUEST_BYTES ? null : tableOf(slot, true);
+        if (table != null) {
+            table.recordRequest(command.totalBytes(), false);
+        }
         applyToTables(database, command);
+        if (table != null) {
+            table.recordSpareBuffer(command.totalBytes());
+        }
     }
 
     private void applyToTables(int database, RespCommand command) throws RetryLaterException, InterruptedException {

@@ -55,7 +55,7 @@ public final class TargetMemory {
     /** INFO reports the buffers of connections late and in part. */
     private static final long UNREPORTED_CLIENT_BYTES = 256 << 10;
 
-    /** What a flush does not free, such as scripts and the latency histogram of each command. */
+    /** What a flush does not free, such as scripts and the latency histogram of each command. A new server allocates it during the load. */
     private static final long RETAINED_BYTES = 1 << 20;
 
     /** MEMORY USAGE leaves out the expiry time, and the slots in the tables. */
@@ -268,7 +268,7 @@ public final class TargetMemory {
         long emptyServerBytes = facts.number("used_memory_startup") + backlog;
         long minUsed = Math.max(emptyServerBytes, used - (long) (freed * MAX_FREED_RATIO) - UNREPORTED_CLIENT_BYTES);
         long remaining = freed == used ? 0 : used - (long) (freed * MIN_FREED_RATIO);
-        long estimatedUsed = Math.max(Math.min(used, emptyServerBytes + RETAINED_BYTES), remaining) + clientBufferBytes;
+        long estimatedUsed = Math.max(emptyServerBytes + RETAINED_BYTES, remaining) + clientBufferBytes;
         return new FreeMemory(max - minUsed, max - estimatedUsed);
     }
 
