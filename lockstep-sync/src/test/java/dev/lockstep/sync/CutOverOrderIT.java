@@ -198,6 +198,32 @@ class CutOverOrderIT {
 
     @Test
     @Tag("long")
+    void aSenderThatDiesWhileTheCopyLagsCausesNoPause() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            source.addReplica();
+            LocalServer replica = source.replicas().get(0);
+            try (Sync sync = takingOrders(source, target)) {
+                replica.command("CLIENT", "PAUSE", "600000", "WRITE");
+                source.primary().command("SET", "late", "1");
+                await().atMost(BOUND).until(() -> sync.progress().lanes().get(0).phase() != SyncProgress.Phase.LIVE);
+
+                Runnable hang = () -> {
+                    String request = MetadataKeys.UNNAMED.cutOverRequestKey(Member.ONLY);
+                    await().atMost(BOUND).until(() -> (Long) target.primary().command("PTTL", request) < 2_000);
+                    replica.command("CLIENT", "UNPAUSE");
+                    await().atMost(BOUND)
+                            .until(() -> logOfSync.stream().anyMatch(line -> line.matches(".*(has died|Pausing).*")));
+                };
+                assertThatThrownBy(CutOverOrder.to(at(target)).listener(atFirstLine(hang))::give)
+                        .hasMessageEndingWith("Sync keeps running");
+                assertThat(logOfSync).noneMatch(line -> line.contains("Pausing"));
+            }
+        }
+    }
+
+    @Test
+    @Tag("long")
     void aMissingRightIsFoundBeforeThePauseAndTheCopyOutlivesALateFailure() throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {

@@ -38,6 +38,12 @@ final class CutOverCoordinator implements CutOverTask {
 
     private static final long POLL_MILLIS = 1;
 
+    /** The process that has asked for the cut-over, and tells the operator when to switch the application. */
+    interface Requester {
+        /** Returns once it has recently shown that it is running. */
+        void awaitAlive() throws InterruptedException;
+    }
+
     private final RunningCopy copy;
     private final SourceCopier copier;
     private final CopyContext context;
@@ -53,6 +59,7 @@ final class CutOverCoordinator implements CutOverTask {
     private final Proof proof;
 
     private final CutOverListener listener;
+    private final Requester requester;
     private final Consumer<String> progress;
     /** Makes the target independent, by deleting the progress records and other metadata keys that the copy has stored there. */
     private final TargetHandOver handOver;
@@ -90,7 +97,8 @@ final class CutOverCoordinator implements CutOverTask {
             CutOverRequest.Options options,
             WriteStopMode stopMode,
             Proof proof,
-            CutOverListener listener) {
+            CutOverListener listener,
+            Requester requester) {
         this.copy = copy;
         this.copier = copy.copier();
         this.context = copy.context();
@@ -100,6 +108,7 @@ final class CutOverCoordinator implements CutOverTask {
         this.stopMode = stopMode;
         this.proof = proof;
         this.listener = listener;
+        this.requester = requester;
         this.progress = listener::step;
         this.comparison = new CutOverComparison(copy, stopMode, proof, progress);
         this.pause = new SourcePause(copy.source(), stopMode == WriteStopMode.PAUSE, context::nowNanos, progress);
@@ -183,6 +192,7 @@ final class CutOverCoordinator implements CutOverTask {
     }
 
     private Step pauseWrites() throws InterruptedException {
+        requester.awaitAlive();
         if (!followers.awaitReady(comparison::refresh)) { // a member may have restarted its comparison
             return Step.REPORT_UNEQUAL;
         }
@@ -318,6 +328,7 @@ final class CutOverCoordinator implements CutOverTask {
 
     /** Stops the copying in all members, and checks that no write or failure has occurred since the comparison. */
     private Step endCopy() throws InterruptedException {
+        requester.awaitAlive();
         if (stopWaiter != null
                 && (!stopWaiter.confirmQuiet(activityAtStop)
                         || comparison.hadCopyFailure()

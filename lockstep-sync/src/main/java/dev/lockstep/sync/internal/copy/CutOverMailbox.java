@@ -66,6 +66,11 @@ final class CutOverMailbox implements AutoCloseable {
         return text == null ? null : parse(requestKey, text, CutOverRequest::fromProperties);
     }
 
+    /** How long ago the request was written or renewed; more than its TTL if there is none. */
+    Duration readRequestAge() throws RetryLaterException, InterruptedException {
+        return REQUEST_TTL.minusMillis(connection().call("PTTL", requestKey).number(0));
+    }
+
     /** Writes or renews a request. Returns false if a different, active request exists. */
     boolean putRequest(CutOverRequest request) throws RetryLaterException, InterruptedException {
         CutOverRequest existing = readRequest();

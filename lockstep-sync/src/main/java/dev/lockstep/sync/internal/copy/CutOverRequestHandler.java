@@ -34,7 +34,10 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
 
     @Override
     public OrderedCutOver cutOver(
-            CutOverRequest.Options options, CutOverListener listener, CutOverRequestReceiver.Leader leader)
+            CutOverRequest.Options options,
+            CutOverListener listener,
+            CutOverCoordinator.Requester requester,
+            CutOverRequestReceiver.Leader leader)
             throws InterruptedException {
         CopyContext context = copy.context();
         AtomicReference<@Nullable VerifyResult> localResult = new AtomicReference<>();
@@ -57,7 +60,7 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
                 CutOverRequest.Options resolved = checkAndResolve(options, incrementalProof, listener);
                 outcome = copy.runCutOver(
                         new CutOverCoordinator(
-                                copy, handOver, followers, resolved, stopModeOf(resolved), proof, listener),
+                                copy, handOver, followers, resolved, stopModeOf(resolved), proof, listener, requester),
                         handOver);
             } else {
                 outcome = copy.runCutOver(

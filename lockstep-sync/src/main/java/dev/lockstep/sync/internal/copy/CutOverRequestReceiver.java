@@ -33,13 +33,20 @@ final class CutOverRequestReceiver implements AutoCloseable {
     /** A failover or flush of the target may remove the request until its sender renews it. */
     private static final Duration MISSING_REQUEST_TIMEOUT = Duration.ofSeconds(5);
 
+    /** A healthy sender renews its request every second. */
+    private static final Duration MAX_REQUEST_AGE = Duration.ofSeconds(2);
+
     private static final Duration FINAL_STATUS_TIMEOUT = Duration.ofSeconds(10);
 
     /** Executes requests on the running copy. */
     interface Handler {
 
         /** @throws SyncException if the cut-over has failed */
-        OrderedCutOver cutOver(CutOverRequest.Options options, CutOverListener listener, Leader leader)
+        OrderedCutOver cutOver(
+                CutOverRequest.Options options,
+                CutOverListener listener,
+                CutOverCoordinator.Requester requester,
+                Leader leader)
                 throws InterruptedException;
 
         /** @throws SyncException if the copy has ended without a cut-over */
@@ -71,6 +78,7 @@ final class CutOverRequestReceiver implements AutoCloseable {
     private volatile @Nullable String cancelReason;
 
     private volatile MemberInstruction instruction = MemberInstruction.INITIAL;
+    private volatile boolean isRequestRenewed;
     private volatile boolean isClosing;
     private String lastProblem = "";
 
@@ -129,6 +137,7 @@ final class CutOverRequestReceiver implements AutoCloseable {
     /** Runs the cut-over on a worker thread, and publishes its status until it has ended. */
     private void serve(CutOverRequest request) throws InterruptedException {
         cancelReason = null;
+        isRequestRenewed = false;
         instruction = request.instruction();
         Thread worker = new Thread(() -> execute(request), "lockstep-cut-over");
         worker.setDaemon(true);
@@ -161,6 +170,7 @@ final class CutOverRequestReceiver implements AutoCloseable {
     private long heartbeat(CutOverRequest request, long lastSeenNanos, Thread worker) throws InterruptedException {
         try {
             mailbox.writeStatus(status);
+            isRequestRenewed = !isFollower() && mailbox.readRequestAge().compareTo(MAX_REQUEST_AGE) < 0;
             CutOverRequest current = status.isFinal() ? request : mailbox.readRequest();
             if (current != null && current.id().equals(request.id())) {
                 if (current.instruction().sequence()
@@ -182,6 +192,13 @@ final class CutOverRequestReceiver implements AutoCloseable {
             onMailboxFailure(e); // no timeout: the sender cannot renew its request either
         }
         return context.nowNanos();
+    }
+
+    /** If the sender has died, {@link #heartbeat} interrupts the wait. */
+    private void awaitRenewedRequest() throws InterruptedException {
+        while (!isRequestRenewed) {
+            Thread.sleep(FOLLOWER_POLL_MILLIS);
+        }
     }
 
     private boolean isFollower() {
@@ -229,17 +246,18 @@ final class CutOverRequestReceiver implements AutoCloseable {
         String failure = "The cut-over has ended with an error; see the output of sync";
         try {
             forwardingListener.step("The " + request.recipient() + " has taken the order to cut over.");
-            OrderedCutOver result = handler.cutOver(request.options(), forwardingListener, new Leader() {
-                @Override
-                public MemberInstruction latestInstruction() {
-                    return instruction;
-                }
+            OrderedCutOver result =
+                    handler.cutOver(request.options(), forwardingListener, this::awaitRenewedRequest, new Leader() {
+                        @Override
+                        public MemberInstruction latestInstruction() {
+                            return instruction;
+                        }
 
-                @Override
-                public void acknowledge(MemberInstruction.@Nullable Ack ack) {
-                    updateStatus(current -> current.withAck(ack));
-                }
-            });
+                        @Override
+                        public void acknowledge(MemberInstruction.@Nullable Ack ack) {
+                            updateStatus(current -> current.withAck(ack));
+                        }
+                    });
             if (!result.cutOver().done()) {
                 notifySafely(() -> listener.step("No cut-over: the comparison's verdict is "
                         + result.verification().verdict() + ". The copy goes on."));

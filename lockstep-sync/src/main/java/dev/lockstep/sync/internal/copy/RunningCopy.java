@@ -300,7 +300,8 @@ public final class RunningCopy implements AutoCloseable {
                         cutOverOptions,
                         stopMode,
                         proof,
-                        listener),
+                        listener,
+                        () -> {}),
                 handOver);
     }
 
