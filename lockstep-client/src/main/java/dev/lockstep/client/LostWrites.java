@@ -78,7 +78,7 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
                 .map(Write::keyText)
                 .distinct()
                 .limit(6)
-                .map(LostWrites::shorten)
+                .map(key -> shorten(key).replaceAll("\\p{Cc}", "?"))
                 .toList();
         String examples = keys.size() > 5 ? String.join(", ", keys.subList(0, 5)) + ", …" : String.join(", ", keys);
         long certainCount = writes.stream().filter(Write::certain).count();

@@ -31,6 +31,7 @@ class LostWritesTest {
         "sess:abcdefghijkl:data, sess:abcd…",
         "AbCdEfGhIjKl:data, AbCd…",
         "otp:493817, otp:493…",
+        "'a\nb', a?b",
         "user:42, user:42"
     })
     void theSummaryShortensKeys(String key, String shown) {
