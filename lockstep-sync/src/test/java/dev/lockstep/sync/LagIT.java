@@ -22,6 +22,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
@@ -58,6 +61,14 @@ class LagIT {
 
     @TempDir
     Path folder;
+
+    private final List<String> warnings = new CopyOnWriteArrayList<>();
+    private final SyncListener listener = new SyncListener() {
+        @Override
+        public void leftOut(String message) {
+            warnings.add(message);
+        }
+    };
 
     private static Runnable pause(List<LocalServer> nodes) {
         nodes.forEach(node -> node.command("CLIENT", "PAUSE", "600000", "WRITE"));
@@ -198,6 +209,71 @@ class LagIT {
     }
 
     @Test
+    void aRepairThatTakesLongerThanTheTtlEnds() throws InterruptedException {
+        try (LocalDeployment source = startWithReplica();
+                LocalDeployment target = startTarget(0)) {
+            source.primary()
+                    .command("EVAL", "for i = 1, 100000 do redis.call('ZADD', 'online', i, 'user:' .. i) end", "0");
+            try (Sync sync = Copies.inStep(Copies.slow(source, target, folder).bytesPerSecond(600_000), BOUND)) {
+                ScheduledExecutorService application = Executors.newSingleThreadScheduledExecutor();
+                try {
+                    application.scheduleWithFixedDelay(
+                            () -> run(source, "PEXPIRE online " + SHORT_TTL), 0, 50, TimeUnit.MILLISECONDS);
+                    await(() -> (Long) target.primary().command("PTTL", "online") / 1_000 == 2);
+                    Runnable release = pause(source.replicas());
+                    await(() -> Copies.count(target, "online") == 0);
+                    release.run();
+
+                    await(() -> target.primary().command("ZCARD", "online").equals(100_000L)
+                            && lane(sync).phase() == SyncProgress.Phase.LIVE);
+                } finally {
+                    application.shutdownNow();
+                }
+            }
+        }
+    }
+
+    @Test
+    void aTimeThatMeansNeverIsCopiedAsItIs() throws InterruptedException {
+        String never = " PXAT " + ((1L << 53) - 1);
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = startTarget(0)) {
+            run(source, "SET in-snapshot 1" + never);
+            Copies.inStep(Copies.slow(source, target, folder), BOUND).close();
+            run(source, "SET in-backlog 1" + never);
+            Copies.inStep(Copies.slow(source, target, folder), BOUND).close();
+
+            assertThat(Copies.count(target, "in-")).isEqualTo(2);
+            SyncIT.assertEqual(source, target);
+        }
+    }
+
+    @Test
+    void copiesAndBackupsOfALaggingStandbyGetTrueExpiryTimes(@TempDir Path archive) throws InterruptedException {
+        long expireAtMillis = System.currentTimeMillis() + Long.parseLong(LONG_TTL);
+        String withGrace = " held PXAT " + ExpiryGrace.withGrace(expireAtMillis);
+        try (LocalDeployment standby = LocalRedis.standalone().start();
+                LocalDeployment copy = LocalRedis.standalone().start();
+                LocalDeployment restored = LocalRedis.standalone().start()) {
+            run(standby, "SET in-snapshot" + withGrace);
+            try (RunningBackup running = new RunningBackup(RunningBackup.of(standby, archive), archive)) {
+                running.awaitMoment();
+                Copies.inStep(Copies.slow(standby, copy, folder), BOUND).close();
+                run(standby, "SET in-stream" + withGrace);
+                Copies.inStep(Copies.slow(standby, copy, folder), BOUND).close();
+                Restore.at(archive, running.awaitMoment())
+                        .to(Deployment.parse(Copies.slow(restored.uri())))
+                        .run();
+            }
+
+            for (String key : List.of("in-snapshot", "in-stream")) {
+                assertThat((Long) copy.primary().command("PTTL", key)).isBetween(1L, 2 * Long.parseLong(LONG_TTL));
+                assertThat((Long) restored.primary().command("PTTL", key)).isBetween(1L, 2 * Long.parseLong(LONG_TTL));
+            }
+        }
+    }
+
+    @Test
     void aSourceThatDiesWhileTheCopyLagsLeavesTrueExpiryTimes() throws InterruptedException {
         try (LocalDeployment source = startWithReplica();
                 LocalDeployment target = startTarget(0);
@@ -213,6 +289,25 @@ class LagIT {
             await(() -> (Long) target.primary().command("PTTL", "lock") <= Long.parseLong(LONG_TTL));
             assertThat(target.primary().command("GET", "lock")).isEqualTo("held");
             assertThat(lane(sync).phase()).isEqualTo(SyncProgress.Phase.CATCH_UP);
+        }
+    }
+
+    @Test
+    void aSourceThatDiesBeforeARepairIsReported() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = startTarget(0);
+                Sync sync = Copies.inStep(Copies.slow(source, target, folder).listener(listener), BOUND)) {
+            writeShortLived(source, target);
+            Runnable release = pause(target.primaries());
+            run(source, "PERSIST session");
+            awaitExpired(target);
+            source.primary().kill();
+            release.run();
+
+            await(() -> warnings.stream().anyMatch(text -> text.contains("await a repair: 1.")));
+            assertThat(lane(sync).phase()).isEqualTo(SyncProgress.Phase.CATCH_UP);
+            assertThat(String.valueOf(target.primary().command("SMEMBERS", MetadataKeys.UNNAMED.suspectKeysKey())))
+                    .contains("session");
         }
     }
 
@@ -250,8 +345,8 @@ class LagIT {
             run(source, "PEXPIRE counter " + LONG_TTL, "SUNIONSTORE union tags", "DEL tags");
 
             try (Sync sync = settings.start()) {
-                await(() -> lane(sync).lagMillis() >= 3_600_000);
-                assertThat(lane(sync).phase()).isEqualTo(SyncProgress.Phase.CATCH_UP);
+                await(() -> lane(sync).phase() == SyncProgress.Phase.CATCH_UP);
+                assertThat(lane(sync).lagMillis()).isGreaterThanOrEqualTo(3_600_000);
                 long releasedMillis = System.currentTimeMillis();
                 release.run();
 
@@ -288,13 +383,6 @@ class LagIT {
 
     @Test
     void withoutThePermissionToReadKeysItWarns() throws InterruptedException {
-        List<String> warnings = new CopyOnWriteArrayList<>();
-        SyncListener listener = new SyncListener() {
-            @Override
-            public void leftOut(String message) {
-                warnings.add(message);
-            }
-        };
         try (LocalDeployment source = startWithReplica();
                 LocalDeployment target = startTarget(0);
                 Sync sync = Copies.inStep(Copies.slow(source, target, folder).listener(listener), BOUND)) {

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.apply;
 
 import dev.lockstep.sync.internal.command.CommandAdapter;
 import dev.lockstep.sync.internal.command.CommandEffect;
+import dev.lockstep.sync.internal.command.CommandExpiry;
 import dev.lockstep.sync.internal.command.CommandFilter;
 import dev.lockstep.sync.internal.command.CrossSlotRule;
 import dev.lockstep.sync.internal.command.ExpectedReply;
@@ -350,7 +351,10 @@ public final class ApplyPlanner {
                 return;
             }
             SlotCommand written = command.type() == ReplicatedCommand.RESTORE ? withConvertedPayload(command) : command;
-            if (delaysExpiry && !FIELD_EXPIRY_COMMANDS.contains(command.type())) {
+            if (delaysExpiry
+                    && !FIELD_EXPIRY_COMMANDS.contains(command.type())
+                    && ExpiryGrace.needsGrace(CommandExpiry.expireAtMillis(command.type(), command.args())
+                            .orElse(0))) {
                 written = written.withDelayedExpiry(ExpiryGrace.GRACE_MILLIS);
             }
             TargetCommand planned = new TargetCommand(database, written.args(), expected);

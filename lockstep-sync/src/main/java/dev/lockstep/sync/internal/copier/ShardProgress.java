@@ -62,7 +62,7 @@ public final class ShardProgress {
     /** As {@code appliedOffset}, but ignoring keys that await repair. It decides the phase, since a distant copy may always have some. */
     private long processedOffset;
 
-    /** Up to when the target had all writes before this session; null if that is unknown. It dates the writes before the first poll. */
+    /** Up to when the target is known to have had all writes, or null. It dates the writes before the first poll, and during a full copy. */
     private @Nullable Long syncedAtNanos;
 
     private long maxLiveLagMillis = Long.MAX_VALUE;
@@ -97,6 +97,10 @@ public final class ShardProgress {
         synchronized (this) {
             next = withLag(next);
             changed = next != phase;
+            if (followsStream(phase) && !followsStream(next)) {
+                PrimaryTimeline.Sample reached = timeline.lastSampleUpTo(appliedOffset);
+                syncedAtNanos = reached == null ? syncedAtNanos : (Long) reached.sentNanos();
+            }
             phase = next;
             if (next == SyncProgress.Phase.FULL_COPY) {
                 arrivalSamples.clear(); // the stream after a new snapshot may have lower offsets
@@ -109,6 +113,17 @@ public final class ShardProgress {
             SyncProgress.Phase entered = next;
             events.notifyListener(listener -> listener.phase(shard, entered));
         }
+    }
+
+    private static boolean followsStream(SyncProgress.Phase phase) {
+        return phase == SyncProgress.Phase.CATCH_UP || phase == SyncProgress.Phase.LIVE;
+    }
+
+    private long currentLagMillis() {
+        if (!followsStream(phase)) {
+            return syncedAtNanos == null ? lagMillis : millisSince(syncedAtNanos);
+        }
+        return Math.max(behindSinceNanos == null ? 0 : millisSince(behindSinceNanos), primaryLagMillis(appliedOffset));
     }
 
     private SyncProgress.Phase withLag(SyncProgress.Phase recorded) {
@@ -129,16 +144,22 @@ public final class ShardProgress {
         maxLiveLagMillis = millis;
     }
 
+    /** Records how long ago the target last had all writes. */
+    public synchronized void setSyncedAgo(Duration ago) {
+        syncedAtNanos = nanoClock.getAsLong() - ago.toNanos();
+    }
+
     /**
      * Records where a session begins to follow the stream.
      *
-     * @param syncedAgo how long ago the target last had all writes; null if that is unknown
+     * @param afterFullCopy whether the target has got a snapshot since it was last in sync
      */
-    public synchronized void onStreamStart(long offset, @Nullable Duration syncedAgo) {
+    public synchronized void onStreamStart(long offset, boolean afterFullCopy) {
         appliedOffset = offset;
         processedOffset = offset;
-
-        syncedAtNanos = syncedAgo == null ? null : (Long) (nanoClock.getAsLong() - syncedAgo.toNanos());
+        if (afterFullCopy) {
+            syncedAtNanos = null;
+        }
     }
 
     /** Reports how many bytes and keys of the snapshot have been copied. */
@@ -279,12 +300,9 @@ public final class ShardProgress {
             long sourceOffset, Function<SyncProgress.Phase, String> externalProblem, String delayReason) {
         String stallReason = problem.isEmpty() ? externalProblem.apply(phase) : problem;
         boolean isOnlyDelayed = stallReason.isEmpty() && phase == SyncProgress.Phase.CATCH_UP && !delayReason.isEmpty();
-        boolean followsStream = phase == SyncProgress.Phase.CATCH_UP || phase == SyncProgress.Phase.LIVE;
-        long endOffset = followsStream ? Math.max(writtenOffset, sourceOffset) : writtenOffset;
-        long currentLagMillis = followsStream
-                ? Math.max(
-                        behindSinceNanos == null ? 0 : millisSince(behindSinceNanos), primaryLagMillis(appliedOffset))
-                : lagMillis;
+        long endOffset = followsStream(phase) ? Math.max(writtenOffset, sourceOffset) : writtenOffset;
+        // A primary that cannot be reached may still take writes.
+        long unknownMillis = followsStream(phase) && !stallReason.isEmpty() ? timeline.silenceMillis() : 0;
         return new SyncProgress.Lane(
                 shard,
                 withLag(phase),
@@ -294,7 +312,7 @@ public final class ShardProgress {
                 appliedOffset,
                 endOffset,
                 units,
-                currentLagMillis,
+                Math.max(currentLagMillis(), unknownMillis > PrimaryTimeline.OVERDUE_MILLIS ? unknownMillis : 0),
                 isOnlyDelayed ? delayReason : stallReason,
                 isOnlyDelayed);
     }

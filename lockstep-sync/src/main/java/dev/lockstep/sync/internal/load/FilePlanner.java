@@ -18,6 +18,7 @@ import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.rdb.FieldGrace;
 import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
+import dev.lockstep.sync.internal.sink.ExpiryGrace;
 import dev.lockstep.sync.internal.spool.ArrivalTimes;
 import java.util.Arrays;
 import java.util.EnumMap;
@@ -127,7 +128,11 @@ public final class FilePlanner {
         }
         boolean setsFieldExpiry = command == ReplicatedCommand.HPEXPIREAT || command == ReplicatedCommand.HSETEX;
         RespCommand rewritten = CommandExpiry.mapExpiry(
-                command, args, setsFieldExpiry ? fieldTimes::provisionalMillis : keyTimes::provisionalMillis);
+                command,
+                args,
+                setsFieldExpiry
+                        ? fieldTimes::provisionalMillis
+                        : millis -> keyTimes.provisionalMillis(ExpiryGrace.withoutUpstreamGrace(millis)));
         wroteProvisionalFieldTimes |= setsFieldExpiry && rewritten != args;
         if (command != ReplicatedCommand.RESTORE) {
             return rewritten;

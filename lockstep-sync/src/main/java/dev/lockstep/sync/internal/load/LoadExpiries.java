@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ScanPage;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.ExpiryGrace;
 import dev.lockstep.sync.internal.sink.TargetKeyScan;
 import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.sink.TargetNodes;
@@ -82,7 +83,8 @@ final class LoadExpiries {
 
     /** Returns the expiry time to write to the target for a key of a snapshot. */
     long mapSnapshotExpiry(long expireAtMillis) {
-        return provisional ? keyTimes.provisionalMillis(expireAtMillis) : countIfExpired(expireAtMillis);
+        long trueMillis = ExpiryGrace.withoutUpstreamGrace(expireAtMillis);
+        return provisional ? keyTimes.provisionalMillis(trueMillis) : countIfExpired(trueMillis);
     }
 
     boolean hasProvisionalFieldTimes() {

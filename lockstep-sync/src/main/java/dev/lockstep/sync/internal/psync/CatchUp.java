@@ -76,6 +76,7 @@ final class CatchUp implements StreamApplier.Inspector {
     private @Nullable Set<DatabaseKey> keysWithGrace;
 
     private long lastWriteNanos;
+    private boolean hasWarnedOfRepairs;
     private @Nullable PagedTask restoreTask;
     private Stage stage = Stage.DELAYING;
 
@@ -237,12 +238,33 @@ final class CatchUp implements StreamApplier.Inspector {
         }
     }
 
+    /** Call it while keys await a repair that cannot be made now. Warns if the source may be gone for good. */
+    void onRepairsPostponed(int keyCount) throws RetryLaterException, InterruptedException {
+        if (recordWriter.isLive() && stage == Stage.DELAYING) {
+            recordWriter.writePhase(ShardRecord.Phase.BEHIND);
+        }
+        boolean isSilent = isSourceSilent();
+        if (isSilent && !hasWarnedOfRepairs) {
+            context.warnings()
+                    .accept("Source shard " + session.shardNumber() + " does not answer. Keys that await a repair: "
+                            + keyCount
+                            + ". They may be missing or incomplete in the target, where SMEMBERS '"
+                            + context.metadataKeys().suspectKeysKey()
+                            + "' lists them");
+        }
+        hasWarnedOfRepairs = isSilent;
+    }
+
+    private boolean isSourceSilent() {
+        return session.source().timeline().silenceMillis() > SOURCE_SILENCE.toMillis();
+    }
+
     private boolean mayKeepGraceForever() {
         return stage == Stage.DELAYING
                 && recordWriter.phase() == ShardRecord.Phase.BEHIND
                 && (keysWithGrace == null || !keysWithGrace.isEmpty())
                 && context.nowNanos() - lastWriteNanos > SOURCE_SILENCE.toNanos()
-                && session.source().timeline().silenceMillis() > SOURCE_SILENCE.toMillis();
+                && isSourceSilent();
     }
 
     private boolean hasReachedSource(StreamApplier applier) {

@@ -76,6 +76,12 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     /** The highest offset of the values, at which the stream is held. */
     private long holdOffset;
 
+    /** How long the read of the current batch has kept the stream waiting. */
+    private long readNanos;
+
+    /** The end of the backlog that the last slow batch has caused. */
+    private long slowBatchEndOffset = Long.MIN_VALUE;
+
     /** @param migrations null if the source is not a cluster */
     KeyRepair(
             CopySession session,
@@ -105,6 +111,14 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     }
 
     /**
+     * Whether keys await repair that may have expired while a slow batch held up the stream. With true expiry times, their repair would make
+     * them or other keys expire again.
+     */
+    boolean needsGrace() {
+        return suspectKeys.consistentOffset() < slowBatchEndOffset;
+    }
+
+    /**
      * Takes one step: reads the next batch, writes it once the stream has reached the hold offset, or drops it after a timeout.
      *
      * @param generation the shard's replication stream, as buffered on disk
@@ -131,6 +145,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
                     && context.nowNanos() - batchStartNanos
                             >= READ_INTERVAL_NANOS + TimeUnit.MILLISECONDS.toNanos(pauseMillis)) {
                 readValues(suspectKeys.oldest(batchSize));
+                readNanos = context.nowNanos() - batchStartNanos;
             }
         } else if (applier.hasPassed(holdOffset)) {
             applier.drain();
@@ -280,10 +295,15 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
             discardValues("the source has gone on with another history");
             return;
         }
+        long writeStartNanos = context.nowNanos();
         writeValues(batch);
+        long busyMillis = TimeUnit.NANOSECONDS.toMillis(readNanos + context.nowNanos() - writeStartNanos);
+        if (busyMillis > LiveDecision.maxLiveLagMillis(session.latencies())
+                && batch.stream().anyMatch(value -> value.expireAtMillis() >= 0)) {
+            slowBatchEndOffset = generation.endOffset();
+        }
         for (SourceReader.Value value : batch) {
             suspectKeys.markRepaired(value.key());
-
             repaired.add(value.key());
         }
         if (batch.size() > BATCH_KEYS / 2) {

@@ -11,7 +11,7 @@ package dev.lockstep.sync.internal.psync;
  *       fell behind.
  *   <li>RESTORING to REPAIRING: every key has its true expiry time again.
  *   <li>REPAIRING to LIVE: no key is suspect, or the repairs keep up with the stream.
- *   <li>Any to DELAYING: it lags by a second more than network latency explains, or no stream arrives.
+ *   <li>Any to DELAYING: it lags by a second more than network latency explains, no stream arrives, or repairs need grace.
  * </ul>
  */
 final class LiveDecision {
@@ -52,9 +52,15 @@ final class LiveDecision {
      * @param lagMillis from the source's primary to the target
      * @param isKeepingUp whether what arrives is applied at once
      * @param slotsSettled whether the copy has exactly the slots of its shard, and none is importing
+     * @param repairsNeedGrace whether the pending repairs are so slow that keys would expire meanwhile
      */
     record StreamStatus(
-            boolean isStreaming, long lagMillis, boolean isKeepingUp, boolean slotsSettled, Latencies latencies) {}
+            boolean isStreaming,
+            long lagMillis,
+            boolean isKeepingUp,
+            boolean slotsSettled,
+            boolean repairsNeedGrace,
+            Latencies latencies) {}
 
     private LiveDecision() {}
 
@@ -66,7 +72,9 @@ final class LiveDecision {
     /** @param reachedSource whether the copy has reached an offset polled after it fell behind, or needs none after a full copy */
     static Step next(Stage stage, StreamStatus stream, boolean reachedSource) {
         if (stage != Stage.DELAYING) {
-            return !stream.isStreaming() || stream.lagMillis() > maxLiveLagMillis(stream.latencies())
+            return !stream.isStreaming()
+                            || stream.repairsNeedGrace()
+                            || stream.lagMillis() > maxLiveLagMillis(stream.latencies())
                     ? Step.FALL_BEHIND
                     : Step.STAY;
         }
@@ -76,7 +84,9 @@ final class LiveDecision {
     }
 
     private static boolean lags(StreamStatus stream) {
-        return stream.lagMillis() > CAUGHT_UP_LAG_MILLIS + stream.latencies().allowanceMillis();
+        return stream.repairsNeedGrace()
+                || stream.lagMillis()
+                        > CAUGHT_UP_LAG_MILLIS + stream.latencies().allowanceMillis();
     }
 
     /** Whether suspect keys may be repaired before the copy has caught up, which behind a slow replica it may never do. */

@@ -14,6 +14,7 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.CopyMetadata;
 import dev.lockstep.sync.internal.sink.MemoryBudget;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.TargetNodes;
@@ -23,6 +24,7 @@ import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
@@ -221,6 +223,7 @@ final class ShardCopy extends CopyThread {
                     CopySession.open(shardNumber, receiver, reader, context, primaries, this::ownedSlots, progress);
             TargetStore store = session.store();
             ShardRecord record = store.readShardRecord(shardNumber);
+            readSyncedTime(store);
             // A slot that moves in the target ends the session, so this sees each move that had writes.
             if (primaries.isSharded()
                     && context.databaseCount() > 1
@@ -259,6 +262,14 @@ final class ShardCopy extends CopyThread {
                 // this shard's keys may have postponed expiry times (true).
                 coverage.setAppliedOffset(shardNumber, -1, true);
             }
+        }
+    }
+
+    /** Counts the time since the target last had all writes as lag, which includes the downtime of this process. */
+    private void readSyncedTime(TargetStore store) throws RetryLaterException, InterruptedException {
+        String millis = new CopyMetadata(store, shardNumber).read(CopyMetadata.Field.SYNCED);
+        if (millis != null && millis.matches("\\d{1,13}")) {
+            progress.setSyncedAgo(Duration.ofMillis(context.wallClockMillis().getAsLong() - Long.parseLong(millis)));
         }
     }
 

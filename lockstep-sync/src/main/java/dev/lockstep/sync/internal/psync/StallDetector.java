@@ -53,7 +53,7 @@ final class StallDetector {
 
     private String diagnose(State state, long nowNanos) {
         LiveDecision.StreamStatus stream = state.stream();
-        if (state.stage() != Stage.DELAYING) {
+        if (state.stage() != Stage.DELAYING || (stream.repairsNeedGrace() && stream.isKeepingUp())) {
             if (nowNanos - lastLiveNanos < SLOW_STAGE_NANOS) {
                 return "";
             }

@@ -91,7 +91,7 @@ final class StreamFollower {
             throws RetryLaterException, InterruptedException, IOException {
         ShardRecord record = recordWriter.record();
         generation.releaseSnapshot();
-        session.progress().onStreamStart(record.offset(), readSyncedAgo());
+        session.progress().onStreamStart(record.offset(), record.phase() == ShardRecord.Phase.CATCH_UP);
         ApplyQueue<TargetNode> queue = new ApplyQueue<>(
                 record.offset(),
                 session.primaries().roundTripTime().scaleBatchSize(MAX_TRANSACTION_COMMANDS),
@@ -208,7 +208,12 @@ final class StreamFollower {
             boolean isKeepingUp = applyDelay.isKeepingUp(
                     applier.appliedOffset(), generation.endOffset(), latencies.allowanceMillis());
             LiveDecision.StreamStatus stream = new LiveDecision.StreamStatus(
-                    session.source().isStreaming(), lagMillis, isKeepingUp, slotsSettled, latencies);
+                    session.source().isStreaming(),
+                    lagMillis,
+                    isKeepingUp,
+                    slotsSettled,
+                    repair.needsGrace(),
+                    latencies);
             long backlogBytes = generation.endOffset() - applier.appliedOffset();
             owner.onStalled(stallDetector.stallReason(
                     new StallDetector.State(catchUp.stage(), stream, backlogBytes, applier.crossSlotNanos()),
@@ -227,6 +232,9 @@ final class StreamFollower {
                 repair.advance(generation, /* mayRead= */ isKeepingUp, lagMillis);
             } else {
                 repair.suspend();
+                if (!repair.isDone()) {
+                    catchUp.onRepairsPostponed(suspectKeys.size());
+                }
             }
             if (LiveDecision.shouldGoLive(catchUp.stage(), repair.isDone(), repairKeepsUp)) {
                 catchUp.goLive();
@@ -259,14 +267,5 @@ final class StreamFollower {
                     CopyMetadata.Field.SYNCED,
                     Long.toString(context.wallClockMillis().getAsLong() - ageMillis));
         }
-    }
-
-    /** Null if no time is stored, or a full copy has outdated it. */
-    private @Nullable Duration readSyncedAgo() throws RetryLaterException, InterruptedException {
-        String millis =
-                recordWriter.phase() == ShardRecord.Phase.CATCH_UP ? null : metadata.read(CopyMetadata.Field.SYNCED);
-        return millis == null || !millis.matches("\\d{1,13}")
-                ? null
-                : Duration.ofMillis(context.wallClockMillis().getAsLong() - Long.parseLong(millis));
     }
 }

@@ -101,7 +101,8 @@ final class SuspectKeys {
                 mismatch.lacksField() && command.args().argEquals(0, "HPEXPIREAT") ? fieldsOf(command.args()) : null;
         commandKeys.forEach(key -> reports.add(new Report(key, missingFields)));
         if (logged.getAndIncrement() < MAX_LOGGED && !commandKeys.isEmpty()) {
-            LOG.info("{}: {}; the {} is copied again", command.args().name(), mismatch.reason(), commandKeys.get(0));
+            // Without the key's name, which may be a session's ID.
+            LOG.info("{}: {}; its key is copied again", command.args().name(), mismatch.reason());
         }
     }
 
@@ -294,6 +295,10 @@ final class SuspectKeys {
             }
         }
         return commandKeys;
+    }
+
+    int size() {
+        return offsetBySuspectKey.size();
     }
 
     boolean isEmpty() {

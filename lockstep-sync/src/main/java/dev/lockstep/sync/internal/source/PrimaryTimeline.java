@@ -21,7 +21,7 @@ public final class PrimaryTimeline {
     private static final int MAX_ENTRIES = 4_096;
 
     /** A reply that is this late may be queued behind writes, so the wait counts as lag. */
-    private static final long OVERDUE_MILLIS = 1_000;
+    public static final long OVERDUE_MILLIS = 1_000;
 
     /**
      * One answered poll. Every write after the position ran later than both times.

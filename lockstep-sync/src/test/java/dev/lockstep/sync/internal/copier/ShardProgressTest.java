@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.source.PrimaryTimeline;
 import dev.lockstep.topology.Position;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -60,6 +61,41 @@ class ShardProgressTest {
         progress.setPhase(ShardRecord.Phase.COPY);
         progress.setPhase(ShardRecord.Phase.CATCH_UP);
         assertThat(progress.onStreamProgress(10, 10, 20, 1)).isZero();
+    }
+
+    @Test
+    void theLagKeepsGrowingThroughAnotherFullCopy() {
+        progress.setPhase(ShardRecord.Phase.COPY);
+        nanos += 9_000_000_000L;
+        assertThat(progress.toLane().lagMillis()).as("in the first one").isZero();
+        progress.setPhase(ShardRecord.Phase.LIVE);
+        progress.onStreamProgress(100, 100, 100, 0);
+        timeline.onPollSent();
+        timeline.onReply(new Position("a".repeat(40), 100), 0);
+        nanos += 2_000_000_000L;
+
+        progress.setPhase(ShardRecord.Phase.DIVERGED);
+        nanos += 1_000_000_000L;
+        progress.setPhase(ShardRecord.Phase.COPY);
+        nanos += 4_000_000_000L;
+
+        assertThat(progress.toLane().lagMillis()).isEqualTo(7_000);
+    }
+
+    @Test
+    void theDowntimeCountsBeforeTheStreamIsBack() {
+        progress.setSyncedAgo(Duration.ofSeconds(11));
+
+        assertThat(progress.toLane().lagMillis()).isEqualTo(11_000);
+    }
+
+    @Test
+    void aSourceThatCannotBeReachedMayHaveWrites() {
+        progress.setPhase(ShardRecord.Phase.LIVE);
+        progress.onStreamProgress(100, 100, 100, 0);
+        nanos += 6_000_000_000L;
+
+        assertThat(progress.toLane(0, phase -> "no connection", "").lagMillis()).isEqualTo(6_000);
     }
 
     @Test

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.sync.internal.psync.LiveDecision.Stage;
 import dev.lockstep.sync.internal.psync.LiveDecision.Step;
 import dev.lockstep.sync.internal.server.RoundTripTime;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -39,9 +40,20 @@ class LiveDecisionTest {
             boolean reached,
             Step step) {
         assertThat(LiveDecision.next(
-                        stage, new LiveDecision.StreamStatus(arrives, lag, prompt, settled, trips(0, 0)), reached))
+                        stage,
+                        new LiveDecision.StreamStatus(arrives, lag, prompt, settled, false, trips(0, 0)),
+                        reached))
                 .as(name)
                 .isEqualTo(step);
+    }
+
+    @Test
+    void slowRepairsAreMadeWithGrace() {
+        LiveDecision.StreamStatus stream = new LiveDecision.StreamStatus(true, 0, true, true, true, trips(0, 0));
+
+        assertThat(LiveDecision.next(Stage.LIVE, stream, true)).isEqualTo(Step.FALL_BEHIND);
+        assertThat(LiveDecision.next(Stage.DELAYING, stream, true)).isEqualTo(Step.STAY);
+        assertThat(LiveDecision.mayRepairWithGrace(Stage.DELAYING, stream)).isTrue();
     }
 
     private static Latencies trips(long source, long target) {
@@ -59,10 +71,11 @@ class LiveDecisionTest {
     })
     void theLagThatTheDistanceExplainsIsLive(long source, long target, long most) {
         Latencies trips = trips(source, target);
-        assertThat(LiveDecision.next(Stage.LIVE, new LiveDecision.StreamStatus(true, most, false, true, trips), true))
+        assertThat(LiveDecision.next(
+                        Stage.LIVE, new LiveDecision.StreamStatus(true, most, false, true, false, trips), true))
                 .isEqualTo(Step.STAY);
         assertThat(LiveDecision.next(
-                        Stage.LIVE, new LiveDecision.StreamStatus(true, most + 1, false, true, trips), true))
+                        Stage.LIVE, new LiveDecision.StreamStatus(true, most + 1, false, true, false, trips), true))
                 .isEqualTo(Step.FALL_BEHIND);
     }
 

@@ -15,7 +15,7 @@ class StallDetectorTest {
 
     private String why(int second, Stage stage, boolean prompt, boolean settled, long waiting, int crossingSeconds) {
         Latencies near = new Latencies(RoundTripTime.ZERO, RoundTripTime.ZERO);
-        LiveDecision.StreamStatus stream = new LiveDecision.StreamStatus(true, 0, prompt, settled, near);
+        LiveDecision.StreamStatus stream = new LiveDecision.StreamStatus(true, 0, prompt, settled, false, near);
         return stall.stallReason(
                 new StallDetector.State(stage, stream, waiting, SECONDS.toNanos(crossingSeconds)),
                 SECONDS.toNanos(second));

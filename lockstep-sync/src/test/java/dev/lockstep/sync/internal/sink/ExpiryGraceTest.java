@@ -16,4 +16,12 @@ class ExpiryGraceTest {
         assertThatThrownBy(() -> ExpiryGrace.withGrace(ExpiryGrace.GRACE_MILLIS))
                 .isInstanceOf(OperatorNeededException.class);
     }
+
+    @Test
+    void aTimeThatMeansNeverStaysAsItIs() {
+        long never = 1_800_000_000_000L + (1L << 53) - 1;
+
+        assertThat(ExpiryGrace.withGrace(never)).isEqualTo(never);
+        assertThat(ExpiryGrace.withoutGrace(never)).isEqualTo(never);
+    }
 }
