@@ -19,7 +19,6 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
@@ -218,11 +217,10 @@ class LoadMemoryIT {
 
     @Test
     void whatANewServerAllocatesForTheLoadCounts() throws Exception {
-        String elements = IntStream.range(0, 2_000).mapToObj(i -> " " + i).collect(Collectors.joining());
-        byte[] commands =
-                ServerFolders.commands(repeated(300, "PFADD page:#" + elements).toArray(String[]::new));
+        limit(info("used_memory_startup") + (1 << 20));
 
-        assertFitsIfAccepted(Files.write(folder.resolve("visitors.aof"), commands), 300);
+        assertThat(loadOf(Existing.WIPE, repeated(10, "SET page:# $")).check().warnings())
+                .anyMatch(warning -> warning.contains("may need"));
     }
 
     @Test
