@@ -210,7 +210,7 @@ class LagIT {
 
     @Test
     void aRepairThatTakesLongerThanTheTtlEnds() throws InterruptedException {
-        try (LocalDeployment source = startWithReplica();
+        try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = startTarget(0)) {
             source.primary()
                     .command("EVAL", "for i = 1, 100000 do redis.call('ZADD', 'online', i, 'user:' .. i) end", "0");
@@ -220,7 +220,7 @@ class LagIT {
                     application.scheduleWithFixedDelay(
                             () -> run(source, "PEXPIRE online " + SHORT_TTL), 0, 50, TimeUnit.MILLISECONDS);
                     await(() -> (Long) target.primary().command("PTTL", "online") / 1_000 == 2);
-                    Runnable release = pause(source.replicas());
+                    Runnable release = pause(target.primaries());
                     await(() -> Copies.count(target, "online") == 0);
                     release.run();
 
