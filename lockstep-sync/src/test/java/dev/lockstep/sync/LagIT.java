@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.lockstep.local.Link;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.key.MetadataKeys;
@@ -511,7 +512,11 @@ class LagIT {
             Runnable release = pause(source.replicas());
             visitAll(source, keys, LONG_TTL);
             await(() -> target.primary().command("GET", "last") == null);
-            release.run();
+            // The replica applies its backlog before it replies, which can outlast a command's timeout.
+            Awaitility.await()
+                    .atMost(BOUND)
+                    .ignoreException(LocalRedisException.class)
+                    .untilAsserted(release::run);
             visitAll(source, keys, LONG_TTL);
             Copies.awaitInStep(sync, BOUND);
 
