@@ -90,15 +90,18 @@ final class SourceReader implements AutoCloseable {
             List<RespCommand> commands = new ArrayList<>();
             int[] replyIndexes = new int[batch.size()];
             int database = 0;
+            // Reading an expired key deletes it. That must be replicated before the key's offset, or it outdates the
+            // value.
+            for (DatabaseKey key : batch.subList(1, batch.size())) {
+                database = select(key.database(), database, commands);
+                commands.add(node.expiryQuery().commandFor(key.bytes()));
+            }
             for (int i = batch.size() - 1; i >= 0; i--) {
                 DatabaseKey key = batch.get(i);
-                if (key.database() != database) {
-                    database = key.database();
-                    commands.add(RespCommand.select(database));
-                }
+                database = select(key.database(), database, commands);
                 if (i == 0) {
-                    // This makes the server delete the key if it has expired. Inside the transaction,
-                    // that deletion would be replicated after the offset that INFO reports.
+                    // Likewise. Inside the transaction, the deletion would be replicated after the offset that INFO
+                    // reports.
                     commands.add(node.expiryQuery().commandFor(key.bytes()));
                     commands.add(RespCommand.of("MULTI"));
                 }
@@ -114,9 +117,7 @@ final class SourceReader implements AutoCloseable {
             }
             int execIndex = commands.size();
             commands.add(RespCommand.of("EXEC"));
-            if (database != 0) {
-                commands.add(RespCommand.select(0));
-            }
+            select(0, database, commands);
             List<Reply> replies = new ArrayList<>(node.callAll(commands));
             // The transaction's results take the places of its QUEUED replies.
             Collections.copy(
@@ -143,6 +144,14 @@ final class SourceReader implements AutoCloseable {
                 close();
             }
         }
+    }
+
+    /** Adds a SELECT if one is needed, and returns the database. */
+    private static int select(int database, int selected, List<RespCommand> commands) {
+        if (database != selected) {
+            commands.add(RespCommand.select(database));
+        }
+        return database;
     }
 
     private static boolean readsOffset(int keyIndex, int keyCount) {
