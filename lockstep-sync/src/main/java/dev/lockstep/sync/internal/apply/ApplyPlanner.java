@@ -2,7 +2,6 @@ package dev.lockstep.sync.internal.apply;
 
 import dev.lockstep.sync.internal.command.CommandAdapter;
 import dev.lockstep.sync.internal.command.CommandEffect;
-import dev.lockstep.sync.internal.command.CommandExpiry;
 import dev.lockstep.sync.internal.command.CommandFilter;
 import dev.lockstep.sync.internal.command.CrossSlotRule;
 import dev.lockstep.sync.internal.command.ExpectedReply;
@@ -351,11 +350,9 @@ public final class ApplyPlanner {
                 return;
             }
             SlotCommand written = command.type() == ReplicatedCommand.RESTORE ? withConvertedPayload(command) : command;
-            if (delaysExpiry
-                    && !FIELD_EXPIRY_COMMANDS.contains(command.type())
-                    && ExpiryGrace.needsGrace(CommandExpiry.expireAtMillis(command.type(), command.args())
-                            .orElse(0))) {
-                written = written.withDelayedExpiry(ExpiryGrace.GRACE_MILLIS);
+            if (delaysExpiry && !FIELD_EXPIRY_COMMANDS.contains(command.type())) {
+                written = written.mapExpiry(
+                        millis -> ExpiryGrace.needsGrace(millis) ? millis + ExpiryGrace.GRACE_MILLIS : millis);
             }
             TargetCommand planned = new TargetCommand(database, written.args(), expected);
             if (commandsBySlot.isEmpty()) {

@@ -23,18 +23,6 @@ public final class CommandExpiry {
         return index < 0 ? OptionalLong.empty() : OptionalLong.of(args.number(index));
     }
 
-    /** The same command with a later time; the same object if it sets none, or the sum would overflow. */
-    static RespCommand postpone(ReplicatedCommand command, RespCommand args, long millis) {
-        int index = expiryIndex(command, args);
-        if (index < 0) {
-            return args;
-        }
-        long expireAtMillis = args.number(index);
-        return expireAtMillis > Long.MAX_VALUE - millis
-                ? args
-                : args.withArg(index, ascii(Long.toString(expireAtMillis + millis)));
-    }
-
     /** The same command with another time; the same object if it sets none. */
     public static RespCommand mapExpiry(ReplicatedCommand command, RespCommand args, LongUnaryOperator mapper) {
         int index = expiryIndex(command, args);

@@ -1,5 +1,7 @@
 package dev.lockstep.sync.internal.command;
 
+import java.util.function.LongUnaryOperator;
+
 /**
  * A replicated command whose keys are all in one slot of the target.
  *
@@ -15,9 +17,10 @@ public record SlotCommand(ReplicatedCommand type, RespCommand args, int slot) {
         return hasCondition ? ExpectedReply.SOME_POSITIVE : type.expectedReply();
     }
 
-    public SlotCommand withDelayedExpiry(long millis) {
-        RespCommand delayed = CommandExpiry.postpone(type, args, millis);
-        return delayed == args ? this : new SlotCommand(type, delayed, slot);
+    /** The same object if the command sets no expiry time. */
+    public SlotCommand mapExpiry(LongUnaryOperator mapper) {
+        RespCommand mapped = CommandExpiry.mapExpiry(type, args, mapper);
+        return mapped == args ? this : new SlotCommand(type, mapped, slot);
     }
 
     /** The name and the slot, never a value. */

@@ -114,7 +114,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
      * Whether keys await repair that may have expired while a slow batch held up the stream. With true expiry times, their repair would make
      * them or other keys expire again.
      */
-    boolean needsGrace() {
+    boolean hasKeysFromSlowBatch() {
         return suspectKeys.consistentOffset() < slowBatchEndOffset;
     }
 

@@ -212,7 +212,7 @@ final class StreamFollower {
                     lagMillis,
                     isKeepingUp,
                     slotsSettled,
-                    repair.needsGrace(),
+                    repair.hasKeysFromSlowBatch(),
                     latencies);
             long backlogBytes = generation.endOffset() - applier.appliedOffset();
             owner.onStalled(stallDetector.stallReason(

@@ -121,6 +121,9 @@ class ApplyPlannerTest {
         ReplicationUnit unit = unit(0, RespCommand.of("PEXPIREAT", "a", "5000"));
         assertThat(plan(planner, unit).commandsBySlot().get(0).get(0).args().number(2))
                 .isEqualTo(5000 + ExpiryGrace.GRACE_MILLIS);
+        ReplicationUnit never = unit(0, RespCommand.of("PEXPIREAT", "a", String.valueOf(Long.MAX_VALUE)));
+        assertThat(plan(planner, never).commandsBySlot().get(0).get(0).args().number(2))
+                .isEqualTo(Long.MAX_VALUE);
         planner.delayExpiry(false);
         assertThat(plan(planner, unit).commandsBySlot().get(0).get(0).args().number(2))
                 .isEqualTo(5000);

@@ -287,7 +287,7 @@ class EffectDecisionTest {
             CommandEffect effect = decide(line, random.nextBoolean() ? WHOLE : SHARDED);
             assertThat(text(effect)).as(line).isNotEmpty();
             if (effect instanceof CommandEffect.SingleSlot one) {
-                SlotCommand later = one.command().withDelayedExpiry(5);
+                SlotCommand later = one.command().mapExpiry(millis -> millis + 5);
                 assertThat(later.type().writtenKeyIndexes(later.args()))
                         .as(line)
                         .isNotEmpty();

@@ -83,7 +83,7 @@ final class Replay implements AutoCloseable {
     }
 
     private void carryOut(SlotCommand plain) {
-        SlotCommand command = plain.withDelayedExpiry(grace);
+        SlotCommand command = plain.mapExpiry(millis -> millis + grace);
         Object reply = ok(command.slot(), command.args());
         // Some servers name fields that have never been there.
         boolean lacksField = reply instanceof List<?> elements && elements.contains(-2L);

@@ -31,7 +31,7 @@ class SlotCommandTest {
     void a_grace_makes_what_expires_expire_later(String sent, String later) {
         SlotCommand command = command(sent);
         assertThat(CommandExpiry.expireAtMillis(command.type(), command.args())).hasValue(7000);
-        assertThat(text(command.withDelayedExpiry(500).args())).isEqualTo(later);
+        assertThat(text(command.mapExpiry(millis -> millis + 500).args())).isEqualTo(later);
     }
 
     @ParameterizedTest
@@ -50,13 +50,7 @@ class SlotCommandTest {
     void a_grace_leaves_alone_what_does_not_expire(String sent) {
         SlotCommand command = command(sent);
         assertThat(CommandExpiry.expireAtMillis(command.type(), command.args())).isEmpty();
-        assertThat(command.withDelayedExpiry(500)).isSameAs(command);
-    }
-
-    @Test
-    void a_grace_never_overflows() {
-        SlotCommand last = command("PEXPIREAT k " + Long.MAX_VALUE);
-        assertThat(last.withDelayedExpiry(1)).isSameAs(last);
+        assertThat(command.mapExpiry(millis -> millis + 500)).isSameAs(command);
     }
 
     @ParameterizedTest
