@@ -92,6 +92,24 @@ class MovingAddressIT {
     }
 
     @Test
+    void connectionsThroughAReaderEndpointStayWhileThePrimaryIsSought() {
+        LocalEndpoint writes = service.endpoint(EndpointKind.ELASTICACHE, service.first);
+        LocalEndpoint reads =
+                service.endpoint(EndpointKind.ELASTICACHE, service.replicas.get(0), service.replicas.get(1));
+        Lockstep cache = service.connect(writes, reads);
+        cache.primary().sync().set("key", "1");
+        await().until(() ->
+                "1".equals(cache.replica().sync().get("key")) && cache.stats().replicaReads() > 0);
+        long readerConnections = reads.acceptedConnections();
+
+        service.first.command("REPLICAOF", "127.0.0.1", "1");
+        long writerConnections = writes.acceptedConnections();
+        await().until(() -> writes.acceptedConnections() > writerConnections + 5);
+
+        assertThat(reads.acceptedConnections()).isEqualTo(readerConnections);
+    }
+
+    @Test
     void writesNeverGoToAReaderEndpointWithOtherData() {
         try (LocalDeployment own = LocalRedis.standalone().start();
                 Lockstep cache = Lockstep.connect(own.uri() + "?readerEndpoint=127.0.0.1:" + service.first.port())) {

@@ -391,6 +391,10 @@ final class ShardTracker {
         return accepted.primary();
     }
 
+    String acceptedHistory() {
+        return accepted.history();
+    }
+
     /** Whether a primary has been accepted and not demoted since. It need not be reachable. */
     boolean isVerified() {
         return accepted.writableAddress() != null;

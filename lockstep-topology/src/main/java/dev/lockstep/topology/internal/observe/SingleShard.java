@@ -253,7 +253,26 @@ final class SingleShard implements Shards {
     /** Whether the seed is reachable while the shard has no reachable primary. A new connection to the seed may then reach the primary. */
     private boolean shouldRedialSeed(NodeProbe probe) {
         boolean undecided = tracker.acceptedAddress() == null && probe.state().hasPrimaryRole();
-        return isSeed(probe) && probe.isReachable() && !tracker.hasReachablePrimary() && !undecided;
+        return isSeed(probe)
+                && probe.isReachable()
+                && !tracker.hasReachablePrimary()
+                && !undecided
+                && !isReaderEndpoint(probe);
+    }
+
+    /**
+     * Whether this seed leads to a replica, and another seed to the last primary. A redial might reach a different replica, which would
+     * interrupt replica reads just when they are needed. Once the replica follows a new primary, any seed may lead to that, unless the URI
+     * names the writer endpoint.
+     */
+    private boolean isReaderEndpoint(NodeProbe seed) {
+        NodeAddress primary = tracker.acceptedAddress();
+        return primary != null
+                && context.isSeed(primary)
+                && !primary.equals(context.aliases().canonical(seed.address()))
+                && seed.state().isReachableReplica()
+                && (context.firstSeedWrites()
+                        || tracker.acceptedHistory().equals(seed.state().history()));
     }
 
     /** Whether a seed has turned out to be a Redis Cluster node before any primary was accepted. */
