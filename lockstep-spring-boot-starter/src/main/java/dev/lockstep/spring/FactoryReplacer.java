@@ -2,6 +2,12 @@ package dev.lockstep.spring;
 
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.LockstepListener;
+import dev.lockstep.spring.internal.config.ClientProperties;
+import dev.lockstep.spring.internal.config.FactoryDeployment;
+import dev.lockstep.spring.internal.config.MasterReplicaNodesProperty;
+import dev.lockstep.spring.internal.config.RedissonConfiguration;
+import dev.lockstep.spring.internal.connection.KeyEventSetting;
+import dev.lockstep.spring.internal.report.IgnoredSettings;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Promise;
 import java.time.Duration;
@@ -60,12 +66,12 @@ final class FactoryReplacer
         if (!durability.isEnabled()) {
             return;
         }
-        factory.initialConnection().await();
+        factory.internals().initialConnection().await();
         // unkeptPromises() maps each guarantee that the endpoint cannot support to the reason.
         String reason = factory.lockstep().topology().unkeptPromises().get(Promise.DURABLE_WRITES);
         if (reason != null) {
             throw new IllegalStateException("lockstep.durability.replicas is " + durability.replicas() + ", but "
-                    + factory.deployment() + " would refuse each write. "
+                    + factory.internals().deployment() + " would refuse each write. "
                     + Promise.describe(Map.of(Promise.DURABLE_WRITES, reason))
                     + " Remove the property, or use an endpoint that shows its replication");
         }

@@ -2,6 +2,12 @@ package dev.lockstep.spring;
 
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.spring.internal.ForeignVariableBindHandler;
+import dev.lockstep.spring.internal.config.ClientProperties;
+import dev.lockstep.spring.internal.config.RedissonConfiguration;
+import dev.lockstep.spring.internal.config.VersionCheck;
+import dev.lockstep.spring.internal.report.ConfigurationReport;
+import dev.lockstep.spring.internal.report.LockstepMeters;
+import dev.lockstep.spring.internal.report.UnboundProperties;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;

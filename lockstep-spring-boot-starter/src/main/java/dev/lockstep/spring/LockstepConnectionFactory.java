@@ -3,8 +3,22 @@ package dev.lockstep.spring;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.client.Session;
+import dev.lockstep.spring.internal.FactoryInternals;
 import dev.lockstep.spring.internal.KeyCommandListener;
 import dev.lockstep.spring.internal.WriterProbe;
+import dev.lockstep.spring.internal.connection.ConnectionSelector;
+import dev.lockstep.spring.internal.connection.ExceptionTranslation;
+import dev.lockstep.spring.internal.connection.InitialConnection;
+import dev.lockstep.spring.internal.connection.KeyEventSetting;
+import dev.lockstep.spring.internal.connection.LazyClusterFactory;
+import dev.lockstep.spring.internal.connection.LockstepConnection;
+import dev.lockstep.spring.internal.connection.PrimaryAwaiter;
+import dev.lockstep.spring.internal.connection.ReactiveCalls;
+import dev.lockstep.spring.internal.connection.ReactiveCrossSlotFallback;
+import dev.lockstep.spring.internal.connection.TransactionLimit;
+import dev.lockstep.spring.internal.connection.ViewConnections;
+import dev.lockstep.spring.internal.session.RequestSession;
+import dev.lockstep.spring.internal.session.TokenPartMatcher;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.api.StatefulConnection;
@@ -68,6 +82,8 @@ public class LockstepConnectionFactory extends FactorySettings {
     /** Recognizes this deployment's replication positions in a request's read-your-writes token. */
     private final TokenPartMatcher tokenMatcher;
 
+    private final FactoryInternals internals = new Internals();
+
     private volatile @Nullable StatefulRedisConnection<ByteBuffer, ByteBuffer> sharedReactiveConnection;
     private volatile @Nullable KeyCommandListener keyCommandListener;
 
@@ -119,27 +135,14 @@ public class LockstepConnectionFactory extends FactorySettings {
         return views.readFromReplicas();
     }
 
-    Deployment deployment() {
-        return deployment;
+    /** For the starter's internal use. */
+    public FactoryInternals internals() {
+        return internals;
     }
 
     @Override
     public int getDatabase() {
         return deployment.mode() == Deployment.Mode.CLUSTER ? deployment.database() : super.getDatabase();
-    }
-
-    TokenPartMatcher tokenMatcher() {
-        return tokenMatcher;
-    }
-
-    InitialConnection initialConnection() {
-        return initialConnection;
-    }
-
-    /** Whether this is a cluster, or may turn out to be one because its standalone address has not replied yet. */
-    boolean mayBeCluster() {
-        boolean undetermined = deployment.mode() == Deployment.Mode.STANDALONE && !initialConnection.isEstablished();
-        return undetermined || lockstep.isCluster();
     }
 
     /** Spring's own factory for the nodes of a cluster. */
@@ -194,12 +197,6 @@ public class LockstepConnectionFactory extends FactorySettings {
         return request == null ? sharedConnections : request.connections(this);
     }
 
-    /** The connections for the calls of one session. */
-    ViewConnections connections(Session session, boolean replicasAllowed) {
-        return new ViewConnections(
-                replicasAllowed ? views.forSession(session) : views.onPrimary(session), blockingTimeout);
-    }
-
     /** Creates no client: Lockstep has the connections. */
     @Override
     @SuppressWarnings("NullAway")
@@ -252,7 +249,7 @@ public class LockstepConnectionFactory extends FactorySettings {
                 primaryAwaiter,
                 keyEventSetting,
                 lockstep::isCluster,
-                mayBeCluster() ? this::getClusterConnection : null,
+                internals.mayBeCluster() ? this::getClusterConnection : null,
                 keyCommandListener);
     }
 
@@ -325,6 +322,37 @@ public class LockstepConnectionFactory extends FactorySettings {
         primaryAwaiter.close();
         detectedClusterFactory.close();
         lockstep.close();
+    }
+
+    private final class Internals implements FactoryInternals {
+
+        @Override
+        public Deployment deployment() {
+            return deployment;
+        }
+
+        @Override
+        public InitialConnection initialConnection() {
+            return initialConnection;
+        }
+
+        @Override
+        public TokenPartMatcher tokenMatcher() {
+            return tokenMatcher;
+        }
+
+        @Override
+        public boolean mayBeCluster() {
+            boolean undetermined =
+                    deployment.mode() == Deployment.Mode.STANDALONE && !initialConnection.isEstablished();
+            return undetermined || lockstep.isCluster();
+        }
+
+        @Override
+        public ViewConnections connections(Session session, boolean replicasAllowed) {
+            return new ViewConnections(
+                    replicasAllowed ? views.forSession(session) : views.onPrimary(session), blockingTimeout);
+        }
     }
 
     /** Provides the connections that Spring Data opens itself: for pub/sub, and for reactive blocking commands. */

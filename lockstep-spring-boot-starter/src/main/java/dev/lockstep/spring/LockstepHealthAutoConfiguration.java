@@ -1,5 +1,6 @@
 package dev.lockstep.spring;
 
+import dev.lockstep.spring.internal.report.LockstepHealth;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;

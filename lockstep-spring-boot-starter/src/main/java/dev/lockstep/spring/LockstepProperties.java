@@ -98,7 +98,8 @@ public record LockstepProperties(
             policy(replicas.strip()); // validates the value
         }
 
-        boolean isEnabled() {
+        /** Whether writes wait for any replica. */
+        public boolean isEnabled() {
             return !replicas.strip().matches("0+");
         }
 

@@ -1,5 +1,9 @@
 package dev.lockstep.spring;
 
+import dev.lockstep.spring.internal.session.RequestSession;
+import dev.lockstep.spring.internal.session.SessionFactories;
+import dev.lockstep.spring.internal.session.SessionFilter;
+import dev.lockstep.spring.internal.session.SessionHttpHandler;
 import io.micrometer.context.ContextRegistry;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;

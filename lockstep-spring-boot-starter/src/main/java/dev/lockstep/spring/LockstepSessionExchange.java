@@ -1,5 +1,6 @@
 package dev.lockstep.spring;
 
+import dev.lockstep.spring.internal.session.RequestSession;
 import org.jspecify.annotations.Nullable;
 import org.springframework.web.reactive.function.client.ClientRequest;
 import org.springframework.web.reactive.function.client.ClientResponse;

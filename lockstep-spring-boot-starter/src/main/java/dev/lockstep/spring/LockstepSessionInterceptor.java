@@ -1,5 +1,6 @@
 package dev.lockstep.spring;
 
+import dev.lockstep.spring.internal.session.RequestSession;
 import java.io.IOException;
 import org.springframework.http.HttpRequest;
 import org.springframework.http.client.ClientHttpRequestExecution;

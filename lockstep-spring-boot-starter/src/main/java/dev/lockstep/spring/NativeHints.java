@@ -1,5 +1,6 @@
 package dev.lockstep.spring;
 
+import dev.lockstep.spring.internal.reflect.PrivateField;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.api.reactive.RedisReactiveCommands;
@@ -19,7 +20,7 @@ import org.springframework.data.redis.connection.RedisZSetCommands;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
-/** Registers this package's dynamic proxies and reflective access for native images. */
+/** Registers the starter's dynamic proxies and reflective access for native images. */
 final class NativeHints implements RuntimeHintsRegistrar {
 
     private static final List<Class<?>> PROXIED_INTERFACES = List.of(
@@ -44,6 +45,7 @@ final class NativeHints implements RuntimeHintsRegistrar {
         }
         hints.reflection()
                 .registerType(
-                        LettuceConnectionFactory.class, type -> type.withField(FactoryDeployment.CONFIGURATION_FIELD));
+                        LettuceConnectionFactory.class,
+                        type -> type.withField(PrivateField.FACTORY_CONFIGURATION.fieldName()));
     }
 }

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.spring.internal.EffectiveSettings;
+import dev.lockstep.spring.internal.report.ConfigurationReport;
+import dev.lockstep.spring.internal.report.LockstepHealth;
 import java.util.HashMap;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;

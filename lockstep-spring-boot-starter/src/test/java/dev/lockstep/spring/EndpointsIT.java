@@ -10,6 +10,9 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.spring.internal.session.RequestSession;
+import dev.lockstep.spring.internal.session.SessionFactories;
+import dev.lockstep.spring.internal.session.TokenPartMatcher;
 import dev.lockstep.topology.Promise;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -138,6 +141,7 @@ class EndpointsIT {
             Applications.runner(server).run(application -> {
                 application
                         .getBean(LockstepConnectionFactory.class)
+                        .internals()
                         .initialConnection()
                         .setTimeout(Duration.ofMinutes(1));
                 HealthIndicator indicator = application.getBean(HealthIndicator.class);

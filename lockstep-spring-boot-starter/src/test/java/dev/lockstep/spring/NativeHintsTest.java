@@ -2,6 +2,7 @@ package dev.lockstep.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.spring.internal.connection.LockstepConnection;
 import org.junit.jupiter.api.Test;
 import org.springframework.aot.hint.RuntimeHints;
 import org.springframework.aot.hint.predicate.RuntimeHintsPredicates;

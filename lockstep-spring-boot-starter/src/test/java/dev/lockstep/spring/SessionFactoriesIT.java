@@ -9,6 +9,8 @@ import dev.lockstep.client.Session;
 import dev.lockstep.client.SessionToken;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.spring.internal.session.RequestSession;
+import dev.lockstep.spring.internal.session.SessionFilter;
 import java.net.URI;
 import java.time.Duration;
 import java.util.LinkedHashMap;

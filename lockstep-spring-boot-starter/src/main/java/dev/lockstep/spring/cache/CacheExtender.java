@@ -3,6 +3,7 @@ package dev.lockstep.spring.cache;
 import dev.lockstep.spring.internal.CacheDefinition;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.WriterProbe;
+import dev.lockstep.spring.internal.reflect.CacheManagerAccessor;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.Locale;

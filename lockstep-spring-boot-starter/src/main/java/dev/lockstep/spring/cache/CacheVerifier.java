@@ -1,7 +1,7 @@
 package dev.lockstep.spring.cache;
 
 import dev.lockstep.spring.internal.CacheNames;
-import dev.lockstep.spring.internal.Delegates;
+import dev.lockstep.spring.internal.reflect.Delegates;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;

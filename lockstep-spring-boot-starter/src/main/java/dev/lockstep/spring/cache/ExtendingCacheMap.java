@@ -1,6 +1,7 @@
 package dev.lockstep.spring.cache;
 
-import java.lang.reflect.Field;
+import dev.lockstep.spring.internal.reflect.CacheManagerAccessor;
+import dev.lockstep.spring.internal.reflect.PrivateField;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
@@ -8,10 +9,8 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.springframework.cache.Cache;
-import org.springframework.cache.support.AbstractCacheManager;
 import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
 import org.springframework.data.redis.cache.RedisCache;
-import org.springframework.util.ReflectionUtils;
 
 /**
  * Replaces the internal cache map of an application's own cache manager, and <em>extends</em> each cache (substitutes Lockstep's
@@ -47,14 +46,9 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
 
     @SuppressWarnings("unchecked")
     static void install(CacheManagerAccessor parts, CacheExtender extender) {
-        Field field = ReflectionUtils.findField(AbstractCacheManager.class, "cacheMap");
-        if (field == null) {
-            throw new IllegalStateException("this release of Spring has no AbstractCacheManager.cacheMap");
-        }
-        ReflectionUtils.makeAccessible(field);
         ExtendingCacheMap caches = new ExtendingCacheMap(parts, extender);
-        caches.putAll((Map<String, Cache>) Objects.requireNonNull(ReflectionUtils.getField(field, parts.manager())));
-        ReflectionUtils.setField(field, parts.manager(), caches);
+        caches.putAll((Map<String, Cache>) Objects.requireNonNull(PrivateField.CACHE_MAP.get(parts.manager())));
+        PrivateField.CACHE_MAP.set(parts.manager(), caches);
     }
 
     @Override

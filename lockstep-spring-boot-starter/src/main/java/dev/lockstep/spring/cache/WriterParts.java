@@ -1,24 +1,20 @@
 package dev.lockstep.spring.cache;
 
 import dev.lockstep.spring.LockstepConnectionFactory;
-import dev.lockstep.spring.internal.Delegates;
-import java.lang.reflect.Constructor;
-import java.lang.reflect.Field;
+import dev.lockstep.spring.internal.reflect.DefaultWriter;
+import dev.lockstep.spring.internal.reflect.Delegates;
+import dev.lockstep.spring.internal.reflect.PrivateField;
 import java.time.Duration;
 import java.util.List;
-import org.springframework.beans.BeanUtils;
-import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.data.redis.cache.BatchStrategies;
-import org.springframework.data.redis.cache.BatchStrategy;
 import org.springframework.data.redis.cache.CacheStatisticsCollector;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.core.RedisAccessor;
 import org.springframework.data.redis.core.RedisTemplate;
-import org.springframework.util.ReflectionUtils;
 
 /**
- * The internals of a {@link RedisCacheWriter}, read by reflection.
+ * The internals of a {@link RedisCacheWriter}.
  *
  * @param writer an equivalent writer whose calls wait for the server's reply
  */
@@ -27,10 +23,7 @@ record WriterParts(
         CacheStatisticsCollector statistics,
         RedisCacheWriter writer,
         ClearStrategy clearStrategy) {
-    /* Since Spring Data 4, the writer is asynchronous by default, so a failed write goes unnoticed. A synchronous copy is built by
-     * reflection, because the writer has no getters, and this module is compiled against an older Spring Data. */
-
-    private static final String ASYNC_WRITES_FIELD = "asynchronousWrites";
+    /* Since Spring Data 4, the writer is asynchronous by default, so a failed write goes unnoticed. */
 
     /** How a writer empties a cache. */
     enum ClearStrategy {
@@ -47,48 +40,22 @@ record WriterParts(
         if (isCustom(writer)) {
             return ofCustom(writer);
         }
-        RedisConnectionFactory factory = readField(writer, "connectionFactory", RedisConnectionFactory.class);
-        CacheStatisticsCollector statistics = readField(writer, "statistics", CacheStatisticsCollector.class);
-        if (ReflectionUtils.findField(writer.getClass(), ASYNC_WRITES_FIELD) == null) {
-            return new WriterParts(factory, statistics, writer, clearStrategy(writer));
-        }
-        try {
-            Constructor<? extends RedisCacheWriter> constructor = writer.getClass()
-                    .getDeclaredConstructor(
-                            RedisConnectionFactory.class,
-                            Duration.class,
-                            RedisCacheWriter.TtlFunction.class,
-                            CacheStatisticsCollector.class,
-                            BatchStrategy.class,
-                            boolean.class);
-            // The last argument turns asynchronous writes off.
-            RedisCacheWriter synchronousWriter = BeanUtils.instantiateClass(
-                    constructor,
-                    factory,
-                    readField(writer, "sleepTime", Duration.class),
-                    readField(writer, "lockTtl", RedisCacheWriter.TtlFunction.class),
-                    statistics,
-                    readField(writer, "batchStrategy", BatchStrategy.class),
-                    false);
-            return new WriterParts(factory, statistics, synchronousWriter, clearStrategy(writer));
-        } catch (NoSuchMethodException e) {
-            throw unsupportedRelease("a constructor");
-        }
+        DefaultWriter settings = new DefaultWriter(writer);
+        return new WriterParts(
+                settings.connectionFactory(), settings.statistics(), settings.synchronous(), clearStrategy(settings));
     }
 
     /** Whether a replica could answer a read while an earlier write of this writer still waits for the primary. */
     static boolean replicaReadsOvertakeWrites(RedisCacheWriter writer) {
-        DirectFieldAccessor fields = new DirectFieldAccessor(writer);
+        DefaultWriter settings = new DefaultWriter(writer);
         return !isCustom(writer)
-                && fields.isReadableProperty(ASYNC_WRITES_FIELD)
-                && Boolean.TRUE.equals(fields.getPropertyValue(ASYNC_WRITES_FIELD))
-                && readField(writer, "connectionFactory", RedisConnectionFactory.class)
-                        instanceof LockstepConnectionFactory factory
+                && settings.writesAsynchronously()
+                && settings.connectionFactory() instanceof LockstepConnectionFactory factory
                 && factory.readsFromReplicas();
     }
 
     static boolean isCustom(RedisCacheWriter writer) {
-        return !writer.getClass().getName().equals("org.springframework.data.redis.cache.DefaultRedisCacheWriter");
+        return !DefaultWriter.isInstance(writer);
     }
 
     private static WriterParts ofCustom(RedisCacheWriter writer) {
@@ -103,7 +70,7 @@ record WriterParts(
         for (Object template : Delegates.find(writer, RedisTemplate.class, RedisCacheWriter.class)) {
             // Lockstep inspects a custom writer by running it on a stub connection. Such a template would bind the
             // stub to the caller's transaction.
-            if (Boolean.TRUE.equals(new DirectFieldAccessor(template).getPropertyValue("enableTransactionSupport"))) {
+            if (Boolean.TRUE.equals(PrivateField.TEMPLATE_TRANSACTION_SUPPORT.get(template))) {
                 throw new IllegalStateException(
                         subject + " uses a RedisTemplate with transaction support. Expected one without");
             }
@@ -111,29 +78,14 @@ record WriterParts(
         return new WriterParts(factories.get(0), CacheStatisticsCollector.none(), writer, ClearStrategy.CUSTOM);
     }
 
-    private static ClearStrategy clearStrategy(RedisCacheWriter writer) {
-        Class<?> strategy =
-                readField(writer, "batchStrategy", BatchStrategy.class).getClass();
+    private static ClearStrategy clearStrategy(DefaultWriter writer) {
+        Class<?> strategy = writer.batchStrategy().getClass();
         if (strategy.getEnclosingClass() != BatchStrategies.class) {
             return ClearStrategy.CUSTOM;
         }
-        boolean locks = readField(writer, "sleepTime", Duration.class).compareTo(Duration.ZERO) > 0;
+        boolean locks = writer.sleepTime().compareTo(Duration.ZERO) > 0;
         return strategy == BatchStrategies.keys().getClass() && !locks
                 ? ClearStrategy.KEYS
                 : ClearStrategy.SCAN_OR_LOCKING;
-    }
-
-    private static <T> T readField(RedisCacheWriter writer, String name, Class<T> type) {
-        Field field = ReflectionUtils.findField(writer.getClass(), name, type);
-        if (field == null) {
-            throw unsupportedRelease("the field " + name);
-        }
-        ReflectionUtils.makeAccessible(field);
-        return type.cast(ReflectionUtils.getField(field, writer));
-    }
-
-    private static IllegalStateException unsupportedRelease(String missingMember) {
-        return new IllegalStateException(
-                "this release of Spring Data Redis lacks " + missingMember + " of its cache writer");
     }
 }

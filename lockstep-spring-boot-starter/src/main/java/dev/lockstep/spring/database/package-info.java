@@ -1,17 +1,4 @@
-/**
- * Spring caches that are kept consistent with a database. At the level never-older, no reader gets a value older than the last commit.
- *
- * <ol>
- *   <li>{@code CacheAdvisorPostProcessor} wraps a {@code @Cacheable} method, and begins a {@code CachedCall} for the thread.
- *   <li>Spring's interceptor calls {@code DatabaseCache}, which looks the key up in a {@code ReadThrough}. A hit ends the call.
- *   <li>On a miss the call gets a {@code PendingLoad}, which holds the right to fill the key. Spring runs the method, while
- *       {@code DataSourceWatcher} and {@code CommitHook} report its connections and transactions to that load.
- *   <li>Spring puts the result. The load fills the key only if the value is committed and came from the primary.
- * </ol>
- *
- * <p>{@code @CacheEvict} and {@code @CachePut} add their keys to {@code TransactionChanges}, which {@code CommitHook} invalidates just
- * before the commit.
- */
+/** The properties and auto-configuration of Spring caches that are kept consistent with a database. */
 @NullMarked
 package dev.lockstep.spring.database;
 

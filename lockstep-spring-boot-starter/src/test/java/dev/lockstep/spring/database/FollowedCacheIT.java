@@ -10,6 +10,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.readthrough.TestDatabase;
 import dev.lockstep.spring.Released;
+import dev.lockstep.spring.internal.database.DatabaseCaches;
 import java.io.IOException;
 import java.time.Duration;
 import org.junit.jupiter.api.AutoClose;

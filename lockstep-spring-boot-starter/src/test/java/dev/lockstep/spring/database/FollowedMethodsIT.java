@@ -8,6 +8,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.readthrough.TestDatabase;
 import dev.lockstep.spring.Tenant;
+import dev.lockstep.spring.internal.database.DatabaseCaches;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;

@@ -11,6 +11,7 @@ import dev.lockstep.local.LocalServer;
 import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.spring.Tenant;
 import dev.lockstep.spring.internal.EffectiveSettings;
+import dev.lockstep.spring.internal.eviction.TemplateDeletions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.LinkedHashMap;

@@ -1,0 +1,23 @@
+package dev.lockstep.spring.internal;
+
+import dev.lockstep.client.Session;
+import dev.lockstep.spring.internal.connection.InitialConnection;
+import dev.lockstep.spring.internal.connection.ViewConnections;
+import dev.lockstep.spring.internal.session.TokenPartMatcher;
+import dev.lockstep.topology.Deployment;
+
+/** What the starter's other packages need from a {@code LockstepConnectionFactory}. */
+public interface FactoryInternals {
+
+    Deployment deployment();
+
+    InitialConnection initialConnection();
+
+    TokenPartMatcher tokenMatcher();
+
+    /** Whether this is a cluster, or may turn out to be one because its standalone address has not replied yet. */
+    boolean mayBeCluster();
+
+    /** The connections for the calls of one session. */
+    ViewConnections connections(Session session, boolean replicasAllowed);
+}

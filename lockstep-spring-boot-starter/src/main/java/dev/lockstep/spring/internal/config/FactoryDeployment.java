@@ -1,0 +1,224 @@
+package dev.lockstep.spring.internal.config;
+
+import dev.lockstep.spring.LockstepProperties;
+import dev.lockstep.spring.internal.reflect.PrivateField;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Deployment.Mode;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Tls;
+import io.lettuce.core.ClientOptions;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.SocketOptions;
+import io.lettuce.core.SslOptions;
+import io.lettuce.core.SslVerifyMode;
+import io.netty.handler.ssl.JdkSslContext;
+import io.netty.handler.ssl.SslContext;
+import java.io.IOException;
+import java.security.GeneralSecurityException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import javax.net.ssl.SSLContext;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.data.redis.connection.RedisClusterConfiguration;
+import org.springframework.data.redis.connection.RedisConfiguration;
+import org.springframework.data.redis.connection.RedisNode;
+import org.springframework.data.redis.connection.RedisPassword;
+import org.springframework.data.redis.connection.RedisSentinelConfiguration;
+import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
+import org.springframework.data.redis.connection.RedisStaticMasterReplicaConfiguration;
+import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.util.ObjectUtils;
+import org.springframework.util.StringUtils;
+
+/**
+ * Builds a {@code Deployment} (Lockstep's connection settings: addresses, credentials, timeouts and TLS) from a Spring Data Redis factory.
+ */
+public final class FactoryDeployment {
+    /* The settings are read from the factory rather than from properties. The factory also reflects service connections and customizers,
+     * has the same type in every Spring Boot release, and may have been built by the application itself. */
+
+    private static final Logger log = LoggerFactory.getLogger(FactoryDeployment.class);
+
+    private static final int SENTINEL_PORT = 26379;
+
+    private final LettuceConnectionFactory factory;
+    private final LettuceClientConfiguration clientConfiguration;
+
+    private FactoryDeployment(LettuceConnectionFactory factory) {
+        this.factory = factory;
+        this.clientConfiguration = factory.getClientConfiguration();
+    }
+
+    /** @throws IllegalArgumentException if Lockstep cannot use these settings; the message says what to do */
+    public static Deployment of(LettuceConnectionFactory factory, LockstepProperties properties) {
+        return new FactoryDeployment(factory).deployment(properties);
+    }
+
+    private Deployment deployment(LockstepProperties properties) {
+        RedisConfiguration configuration = configuration();
+        Deployment.Builder builder;
+        if (configuration instanceof RedisSentinelConfiguration sentinel) {
+            builder = sentinelBuilder(sentinel);
+        } else if (configuration instanceof RedisClusterConfiguration cluster) {
+            builder = Deployment.builder(Mode.CLUSTER)
+                    .seeds(addresses(cluster.getClusterNodes(), RedisURI.DEFAULT_REDIS_PORT));
+            applyCredentials(builder, cluster.getUsername(), cluster.getPassword());
+        } else if (configuration instanceof RedisStaticMasterReplicaConfiguration nodes) {
+            builder = Deployment.builder(Mode.STANDALONE)
+                    .seeds(nodes.getNodes().stream()
+                            .map(node -> new NodeAddress(node.getHostName(), node.getPort()))
+                            .toList())
+                    .database(nodes.getDatabase());
+            applyCredentials(builder, nodes.getUsername(), nodes.getPassword());
+        } else if (factory.getSocketConfiguration() != null) {
+            throw new IllegalArgumentException(
+                    "The server is named by a socket file, and Lockstep connects by TCP only."
+                            + " Give spring.data.redis.host, or set lockstep.enabled=false");
+        } else {
+            RedisStandaloneConfiguration server = configuration instanceof RedisStandaloneConfiguration standalone
+                    ? standalone
+                    : factory.getStandaloneConfiguration();
+            builder = Deployment.builder(Mode.STANDALONE)
+                    .seed(server.getHostName(), server.getPort())
+                    .database(server.getDatabase());
+            applyCredentials(builder, server.getUsername(), server.getPassword());
+        }
+        clientConfiguration
+                .getRedisCredentialsProviderFactory()
+                .ifPresent(provider -> builder.credentials(provider.createCredentialsProvider(configuration)));
+        clientConfiguration.getClientName().ifPresent(builder::clientName);
+        applyTimeouts(builder, properties);
+        applyTls(builder);
+        return builder.build();
+    }
+
+    /** Reads the field, since Spring Data has a getter for each kind of configuration except the static one. */
+    private @Nullable RedisConfiguration configuration() {
+        if (!PrivateField.FACTORY_CONFIGURATION.exists()) {
+            return factory.getSentinelConfiguration() != null
+                    ? factory.getSentinelConfiguration()
+                    : factory.getClusterConfiguration();
+        }
+        return (RedisConfiguration) PrivateField.FACTORY_CONFIGURATION.get(factory);
+    }
+
+    private Deployment.Builder sentinelBuilder(RedisSentinelConfiguration sentinel) {
+        Deployment.Builder builder = Deployment.builder(Mode.SENTINEL)
+                .seeds(addresses(sentinel.getSentinels(), SENTINEL_PORT))
+                .primaryName(
+                        sentinel.getMaster() == null
+                                ? null
+                                : sentinel.getMaster().getName())
+                .database(sentinel.getDatabase());
+        applyCredentials(builder, sentinel.getUsername(), sentinel.getPassword());
+        String password = passwordText(sentinel.getSentinelPassword());
+        if (password != null) {
+            builder.sentinelCredentials(blankToNull(sentinel.getSentinelUsername()), password);
+        }
+        clientConfiguration
+                .getRedisCredentialsProviderFactory()
+                .ifPresent(
+                        provider -> builder.sentinelCredentials(provider.createSentinelCredentialsProvider(sentinel)));
+        return builder;
+    }
+
+    private static void applyCredentials(Deployment.Builder builder, @Nullable String user, RedisPassword password) {
+        String secret = passwordText(password);
+        if (secret != null) {
+            builder.credentials(blankToNull(user), secret);
+        }
+    }
+
+    private static @Nullable String passwordText(RedisPassword password) {
+        return password.toOptional().map(String::new).orElse(null);
+    }
+
+    private static @Nullable String blankToNull(@Nullable String text) {
+        return StringUtils.hasText(text) ? text : null;
+    }
+
+    private static List<NodeAddress> addresses(Iterable<? extends RedisNode> nodes, int defaultPort) {
+        List<NodeAddress> addresses = new ArrayList<>();
+        for (RedisNode node : nodes) {
+            addresses.add(new NodeAddress(
+                    String.valueOf(node.getHost()), node.getPort() == null ? defaultPort : node.getPort()));
+        }
+        return addresses;
+    }
+
+    private void applyTimeouts(Deployment.Builder builder, LockstepProperties properties) {
+        builder.timeout(properties.timeout());
+        Duration commandTimeout = clientConfiguration.getCommandTimeout();
+        if (properties.socketTimeout() != null) {
+            builder.socketTimeout(properties.socketTimeout());
+            // Lockstep's socket timeout, 250 ms by default, fails no call: it triggers a check of the server. Spring's
+            // command timeout replaces it only if it is shorter.
+        } else if (commandTimeout.compareTo(Duration.ofMillis(250)) < 0 && !commandTimeout.isZero()) {
+            builder.socketTimeout(commandTimeout);
+        }
+        Duration connectTimeout = clientConfiguration
+                .getClientOptions()
+                .map(ClientOptions::getSocketOptions)
+                .map(SocketOptions::getConnectTimeout)
+                .orElse(SocketOptions.DEFAULT_CONNECT_TIMEOUT_DURATION);
+        if (isSetExplicitly(connectTimeout)) {
+            builder.connectTimeout(connectTimeout);
+        }
+    }
+
+    @SuppressWarnings("ReferenceEquality") // the user's 10 s equal Lettuce's default, but are another object
+    private static boolean isSetExplicitly(Duration connectTimeout) {
+        return connectTimeout != SocketOptions.DEFAULT_CONNECT_TIMEOUT_DURATION;
+    }
+
+    private void applyTls(Deployment.Builder builder) {
+        if (!clientConfiguration.isUseSsl()) {
+            return;
+        }
+        if (clientConfiguration.isStartTls()) {
+            throw new IllegalArgumentException(
+                    "STARTTLS is asked for, and Lockstep encrypts a connection from its first byte."
+                            + " Remove startTls(), or set lockstep.enabled=false");
+        }
+        SslVerifyMode verify = verifyMode();
+        // No certificate files: trust and key material come from the SSLContext below.
+        builder.tls(new Tls(verify, null, null, null));
+        if (verify != SslVerifyMode.NONE) {
+            builder.sslContext(sslContext(clientConfiguration
+                    .getClientOptions()
+                    .map(ClientOptions::getSslOptions)
+                    .orElse(ClientOptions.DEFAULT_SSL_OPTIONS)));
+        }
+    }
+
+    @SuppressWarnings("deprecation") // Spring Data Redis 3.3 has only isVerifyPeer()
+    private SslVerifyMode verifyMode() {
+        try {
+            return clientConfiguration.getVerifyMode();
+        } catch (NoSuchMethodError e) {
+            return clientConfiguration.isVerifyPeer() ? SslVerifyMode.FULL : SslVerifyMode.NONE;
+        }
+    }
+
+    /** The TLS context from the options that Spring made of an {@code SslBundle}. */
+    private static SSLContext sslContext(SslOptions options) {
+        if (!ObjectUtils.isEmpty(options.getProtocols()) || !ObjectUtils.isEmpty(options.getCipherSuites())) {
+            log.warn("Lockstep ignores the ciphers and protocols of the SSL bundle, and uses those that"
+                    + " the JVM allows");
+        }
+        try {
+            SslContext nettyContext = options.createSslContextBuilder().build();
+            if (nettyContext instanceof JdkSslContext jdk) {
+                return jdk.context();
+            }
+        } catch (IOException | GeneralSecurityException e) {
+            throw new IllegalArgumentException("The settings for TLS cannot be used: " + e.getMessage(), e);
+        }
+        throw new IllegalArgumentException(
+                "Lockstep needs the JDK's provider for TLS; remove openSslProvider() from the SslOptions");
+    }
+}

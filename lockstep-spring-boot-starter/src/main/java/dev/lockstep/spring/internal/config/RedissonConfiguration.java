@@ -1,0 +1,85 @@
+package dev.lockstep.spring.internal.config;
+
+import io.lettuce.core.resource.ClientResources;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Condition;
+import org.springframework.context.annotation.ConditionContext;
+import org.springframework.context.annotation.Conditional;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Primary;
+import org.springframework.core.type.AnnotatedTypeMetadata;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.util.ClassUtils;
+
+/**
+ * Adds a primary connection factory for Redisson's servers. Redisson's beans stay as they are, so the order of auto-configurations does
+ * not matter, and its factory can still be injected by its class.
+ */
+@Configuration(proxyBeanMethods = false)
+public class RedissonConfiguration {
+
+    public static final String PROPERTY = "lockstep.replace-redisson-factory";
+    public static final String BEAN = "lockstepPrimaryConnectionFactory";
+
+    /** Spring does not offer a bean to itself, so the parameter is Redisson's factory. {@code FactoryReplacer} replaces the result. */
+    @Bean(BEAN)
+    @Primary
+    @Conditional(ReplacementEnabled.class)
+    LettuceConnectionFactory primaryConnectionFactory(
+            RedisConnectionFactory redisson, ObjectProvider<ClientResources> resources) {
+        return new RedissonSettings(redisson).toLettuce(resources.getIfUnique());
+    }
+
+    /** The default of {@code lockstep.timeout} for the added factory. */
+    public static Duration callTimeout(ListableBeanFactory beans, Duration failoverTimeout) {
+        return Stream.of(beans.getBeanNamesForType(RedisConnectionFactory.class, true, false))
+                .filter(name -> isRedisson(beans.getType(name, false)))
+                .findFirst()
+                .map(name -> new RedissonSettings(beans.getBean(name, RedisConnectionFactory.class))
+                        .callTimeout(failoverTimeout))
+                .orElse(failoverTimeout);
+    }
+
+    static boolean isRedisson(@Nullable Class<?> factory) {
+        return factory != null
+                && ClassUtils.getUserClass(factory)
+                        .getName()
+                        .equals("org.redisson.spring.data.connection.RedissonConnectionFactory");
+    }
+
+    public static boolean isReplaced(Class<?> factory, ListableBeanFactory beans) {
+        return isRedisson(factory) && beans.containsBeanDefinition(BEAN);
+    }
+
+    /**
+     * Whether Redisson's factory is the only one, and is not {@code @Primary}. With several factories, adding a primary one could move a
+     * template to other servers.
+     */
+    public static boolean isApplicable(ConfigurableListableBeanFactory beans) {
+        String[] names = beans.getBeanNamesForType(RedisConnectionFactory.class, true, false);
+        return names.length == 1
+                && isRedisson(beans.getType(names[0], false))
+                && !(beans.containsBeanDefinition(names[0])
+                        && beans.getBeanDefinition(names[0]).isPrimary());
+    }
+
+    static final class ReplacementEnabled implements Condition {
+
+        @Override
+        public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
+            return Binder.get(context.getEnvironment())
+                            .bind(PROPERTY, Boolean.class)
+                            .orElse(false)
+                    && isApplicable(Objects.requireNonNull(context.getBeanFactory()));
+        }
+    }
+}

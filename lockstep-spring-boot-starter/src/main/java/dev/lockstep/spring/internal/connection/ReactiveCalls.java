@@ -1,0 +1,82 @@
+package dev.lockstep.spring.internal.connection;
+
+import dev.lockstep.spring.internal.session.RequestSession;
+import io.lettuce.core.api.StatefulRedisConnection;
+import io.lettuce.core.api.reactive.RedisReactiveCommands;
+import java.lang.reflect.Method;
+import java.nio.ByteBuffer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.reactivestreams.Publisher;
+import org.springframework.dao.DataAccessException;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.util.context.ContextView;
+
+/**
+ * Builds the connection proxy for Spring Data's reactive commands. Each command runs in the session of its HTTP request, taken from the
+ * subscriber's Reactor context or else from the thread. Lockstep's exceptions are translated.
+ *
+ * @param connections returns the connection of a request, or the shared one for null
+ * @param blocking whether the commands may block in the server, like BLPOP
+ */
+public record ReactiveCalls(
+        Function<@Nullable RequestSession, StatefulRedisConnection<ByteBuffer, ByteBuffer>> connections,
+        ReactiveCrossSlotFallback crossSlotFallback,
+        boolean blocking) {
+    /* Spring Data's reactive connection cannot be subclassed, so this proxies the Lettuce connection below it. */
+
+    /** A connection without state, which all requests share. */
+    @SuppressWarnings("unchecked")
+    public StatefulRedisConnection<ByteBuffer, ByteBuffer> connection() {
+        Object commands = InterfaceProxy.of(RedisReactiveCommands.class, this::deferUntilSubscribed);
+        return InterfaceProxy.of(
+                StatefulRedisConnection.class,
+                (method, arguments) -> method.getName().equals("reactive")
+                        ? commands
+                        : InterfaceProxy.invokeOn(connections.apply(null), method, arguments));
+    }
+
+    private @Nullable Object deferUntilSubscribed(Method method, @Nullable Object @Nullable [] arguments)
+            throws Throwable {
+        if (method.getReturnType() == Mono.class) {
+            return Mono.deferContextual(context -> (Mono<?>) call(context, method, arguments))
+                    .onErrorResume(failure -> Mono.from(recover(failure, method, arguments)));
+        }
+        if (method.getReturnType() == Flux.class) {
+            return Flux.deferContextual(context -> call(context, method, arguments))
+                    .onErrorResume(failure -> recover(failure, method, arguments));
+        }
+        return InterfaceProxy.invokeOn(connections.apply(null).reactive(), method, arguments);
+    }
+
+    private Publisher<?> call(ContextView context, Method method, @Nullable Object @Nullable [] arguments) {
+        RequestSession contextSession = context.getOrDefault(RequestSession.KEY, null);
+        RequestSession request = contextSession != null ? contextSession : RequestSession.current();
+        Publisher<?> reply;
+        try {
+            reply = (Publisher<?>)
+                    InterfaceProxy.invokeOn(connections.apply(request).reactive(), method, arguments);
+        } catch (RuntimeException | Error e) {
+            throw e;
+        } catch (Throwable e) {
+            throw new IllegalStateException(e);
+        }
+        // If the session came from the thread and not from the Reactor context, the call may be fire-and-forget, as
+        // cache updates are. Track it, so that the HTTP response waits for it.
+        return contextSession != null || request == null || blocking ? reply : request.trackPending(reply);
+    }
+
+    @SuppressWarnings("unchecked") // a fallback has the type of the reply
+    private <T> Publisher<T> recover(Throwable failure, Method method, @Nullable Object @Nullable [] arguments) {
+        if (blocking && method.getName().startsWith("xread") && BlockingStreamReads.isOutage(failure)) {
+            return Flux.empty();
+        }
+        Publisher<?> fallback = crossSlotFallback.fallbackFor(failure, method, arguments);
+        if (fallback != null) {
+            return (Publisher<T>) fallback;
+        }
+        DataAccessException translated = ExceptionTranslation.translate(failure);
+        return Flux.error(translated != null ? translated : failure);
+    }
+}

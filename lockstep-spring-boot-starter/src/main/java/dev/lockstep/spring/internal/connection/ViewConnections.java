@@ -1,0 +1,108 @@
+package dev.lockstep.spring.internal.connection;
+
+import dev.lockstep.client.Exclusive;
+import dev.lockstep.client.View;
+import io.lettuce.core.api.StatefulRedisConnection;
+import io.lettuce.core.codec.RedisCodec;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lazily creates the Lettuce connections that Spring Data needs for one {@link View} (a Lockstep client with fixed read routing and
+ * timeout).
+ */
+public final class ViewConnections {
+
+    private final View<String, String> view;
+    private final View<String, String> blockingView;
+    private final Map<RedisCodec<?, ?>, StatefulRedisConnection<?, ?>> sharedByCodec = new ConcurrentHashMap<>();
+    private final Map<RedisCodec<?, ?>, StatefulRedisConnection<?, ?>> blockingByCodec = new ConcurrentHashMap<>();
+
+    private final Map<Duration, ViewConnections> byTimeout = new ConcurrentHashMap<>();
+
+    /** @param blockingTimeout the timeout of blocking commands such as BLPOP, unless the view's is longer */
+    public ViewConnections(View<String, String> view, Duration blockingTimeout) {
+        this.view = view;
+        this.blockingView = view.within(blockingTimeout);
+    }
+
+    /** Evaluated for each call, since the view's timeout may follow the servers' configuration. */
+    private boolean isViewTimeoutLonger() {
+        return view.timeout().compareTo(blockingView.timeout()) > 0;
+    }
+
+    Duration timeout() {
+        return view.timeout();
+    }
+
+    /** The longest timeout of any call. */
+    public Duration maxTimeout() {
+        return (isViewTimeoutLonger() ? view : blockingView).timeout();
+    }
+
+    /** The same connections, for calls that must end within this time. */
+    public ViewConnections withTimeout(Duration timeout) {
+        ViewConnections existing = byTimeout.get(timeout);
+        return existing != null
+                ? existing
+                : byTimeout.computeIfAbsent(timeout, any -> new ViewConnections(view.within(any), any));
+    }
+
+    /** The shared connection for non-blocking commands. */
+    public <K, V> StatefulRedisConnection<K, V> shared(RedisCodec<K, V> codec) {
+        return getOrOpen(sharedByCodec, view, codec);
+    }
+
+    /** The shared connection for blocking commands. */
+    public <K, V> StatefulRedisConnection<K, V> blocking(RedisCodec<K, V> codec) {
+        return isViewTimeoutLonger() ? shared(codec) : getOrOpen(blockingByCodec, blockingView, codec);
+    }
+
+    /** A connection for the blocking commands of one caller, which may close it. */
+    StatefulRedisConnection<byte[], byte[]> openBlockingConnection() {
+        return (isViewTimeoutLonger() ? view : blockingView).bytes().connection();
+    }
+
+    /** A connection for one pipeline, whose commands keep their order even around blocking ones. */
+    StatefulRedisConnection<byte[], byte[]> openPipeline() {
+        StatefulRedisConnection<byte[], byte[]> connection = view.bytes().connection();
+        connection.setAutoFlushCommands(false);
+        return connection;
+    }
+
+    /** Returns the cached connection, or opens one. The application may have closed the cached one through getNativeConnection(). */
+    @SuppressWarnings("unchecked")
+    private static <K, V> StatefulRedisConnection<K, V> getOrOpen(
+            Map<RedisCodec<?, ?>, StatefulRedisConnection<?, ?>> byCodec,
+            View<String, String> view,
+            RedisCodec<K, V> codec) {
+        var connection = (StatefulRedisConnection<K, V>) byCodec.get(codec);
+        if (connection == null || !connection.isOpen()) {
+            connection = view.codec(codec).connection();
+            byCodec.put(codec, connection);
+        }
+        return connection;
+    }
+
+    /**
+     * For a transaction.
+     *
+     * @param key one of its keys; null if none is known yet
+     */
+    Exclusive<byte[], byte[]> openExclusive(byte @Nullable [] key) {
+        if (key != null) {
+            return view.bytes().exclusive(key);
+        }
+        try {
+            return view.bytes().exclusive();
+        } catch (UnsupportedOperationException e) {
+            throw new UnsupportedOperationException(
+                    "A Redis Cluster executes a transaction only on keys of one slot, and Lockstep does"
+                            + " not know which slot: call watch(key) with one of them before multi(), and give all"
+                            + " of them a common hash tag such as {user1}",
+                    e);
+        }
+    }
+}

@@ -1,0 +1,5 @@
+/** Spring Data connections whose commands go through Lockstep, blocking and reactive. */
+@NullMarked
+package dev.lockstep.spring.internal.connection;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,114 @@
+package dev.lockstep.spring.internal.database;
+
+import dev.lockstep.spring.database.LockstepDatabaseProperties.FillOnPut;
+import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
+import dev.lockstep.spring.internal.CacheDefinition;
+import dev.lockstep.spring.internal.CacheNames;
+import dev.lockstep.spring.internal.ExtendedManagers;
+import dev.lockstep.spring.internal.follow.FollowedMethods;
+import dev.lockstep.spring.internal.key.KeyResolver;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.springframework.util.function.SingletonSupplier;
+
+/**
+ * The settings and shared state of the Spring caches that one name or pattern under {@code lockstep.cache} covers. They are namespaces of a
+ * single {@code ReadThrough}, which keeps them consistent with a database.
+ */
+public final class CacheGroup {
+
+    public final String pattern;
+    public final Named settings;
+    public final CacheOpener opener;
+
+    /** Null unless the caches follow the database's log by key columns. */
+    public final @Nullable FollowedMethods followedMethods;
+
+    private final ExtendedManagers managers;
+    private final Set<String> loggedTopics = ConcurrentHashMap.newKeySet();
+    private final SingletonSupplier<KeyResolver> rootResolver = SingletonSupplier.of(this::createRootResolver);
+
+    CacheGroup(
+            String pattern,
+            Named settings,
+            ExtendedManagers managers,
+            @Nullable FollowedMethods followedMethods,
+            Function<CacheGroup, CacheOpener.OpenCache> open) {
+        this.pattern = pattern;
+        this.settings = settings;
+        this.managers = managers;
+        this.followedMethods = followedMethods;
+        opener = new CacheOpener(Objects.requireNonNull(settings.database()), () -> open.apply(this));
+    }
+
+    /**
+     * The group's representative cache name. It is derived from the pattern, since all processes must agree on it whichever cache they use
+     * first.
+     */
+    public String rootName() {
+        String stem = CacheNames.stem(pattern);
+        return stem.isEmpty() ? "~any" : stem;
+    }
+
+    public String propertyPrefix() {
+        return CacheNames.property("lockstep.cache", pattern);
+    }
+
+    /** The consistency level as it is written in properties, such as {@code never-older}. */
+    String levelName() {
+        return opener.level().name().toLowerCase(Locale.ROOT).replace('_', '-');
+    }
+
+    public String levelSetting() {
+        return propertyPrefix() + ".database=" + levelName();
+    }
+
+    /** The property assignment that enabled this group, for messages. */
+    public String mainSetting() {
+        return settings.follow().isEmpty()
+                ? levelSetting()
+                : propertyPrefix() + ".follow=" + String.join(",", settings.follow());
+    }
+
+    /** Whether an explicit {@code Cache.put} after a miss may store its value, instead of evicting the key. */
+    public boolean fillsOnPut() {
+        return settings.fillOnPut() != FillOnPut.OFF;
+    }
+
+    /** Whether such a put may store its value even if no database query was observed. */
+    public boolean fillsOnPutAfterAnyLoad() {
+        return settings.fillOnPut() == FillOnPut.ANY_LOAD;
+    }
+
+    /** The key mapping of the cache named {@link #rootName}, with which the shared {@code ReadThrough} is opened. */
+    public KeyResolver rootResolver() {
+        return rootResolver.obtain();
+    }
+
+    private KeyResolver createRootResolver() {
+        String inactiveReason = managers.inactiveReason();
+        if (inactiveReason != null) {
+            throw new IllegalStateException(mainSetting() + " cannot take effect: " + inactiveReason);
+        }
+        // The root uses the default Redis client (empty server label), and has no root resolver of its own.
+        return new KeyResolver(this, managers.define(rootName()), "", null);
+    }
+
+    KeyResolver resolverFor(CacheDefinition definition) {
+        // A manager with another Redis client labels its values with its name, to keep equal keys apart.
+        return new KeyResolver(
+                this,
+                definition,
+                definition.client() == managers.defaultClient() ? "" : definition.managerName(),
+                rootResolver());
+    }
+
+    /** True once per topic, for all caches of the group together. */
+    public boolean shouldLog(String topic) {
+        return !loggedTopics.contains(topic) && loggedTopics.add(topic);
+    }
+}

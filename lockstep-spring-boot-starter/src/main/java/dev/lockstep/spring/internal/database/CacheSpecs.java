@@ -1,0 +1,73 @@
+package dev.lockstep.spring.internal.database;
+
+import dev.lockstep.readthrough.Agreement;
+import dev.lockstep.readthrough.CacheSpec;
+import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
+import dev.lockstep.spring.internal.CacheNames;
+import dev.lockstep.spring.internal.ForeignVariableBindHandler;
+import dev.lockstep.spring.internal.key.SpringCacheFormat;
+import java.time.Duration;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.springframework.boot.context.properties.bind.BindHandler;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.core.env.Environment;
+
+/**
+ * Derives the {@link CacheSpec} of a database cache (one kept consistent with a database) from the settings of Spring's cache of that name.
+ *
+ * <p>At the level never-older, keys are invalidated before the commit; at soon-equal, after it. Prepare is a migration step that
+ * invalidates like never-older but serves no reads, and so has no near (in-process) cache.
+ */
+final class CacheSpecs {
+
+    private static final Duration MAX_NULL_TTL = Duration.ofMinutes(5);
+
+    /**
+     * Binds {@code lockstep.near-cache.NAME} without defaults. The default lease (how long the near cache may serve a deleted key) depends
+     * on the consistency level.
+     */
+    record Near(@Nullable Long entries, @Nullable Duration lease) {
+
+        private static final long DEFAULT_ENTRIES = 10_000;
+        private static final Duration SOON_EQUAL_LEASE = Duration.ofMillis(500);
+
+        /** Short, since each transaction that changes the cache waits this long. */
+        private static final Duration NEVER_OLDER_LEASE = Duration.ofMillis(50);
+
+        CacheSpec<Object> applyTo(CacheSpec<Object> spec, Level level) {
+            Duration defaultLease = level == Level.SOON_EQUAL ? SOON_EQUAL_LEASE : NEVER_OLDER_LEASE;
+            return spec.near(entries == null ? DEFAULT_ENTRIES : entries, lease == null ? defaultLease : lease);
+        }
+    }
+
+    private CacheSpecs() {}
+
+    /**
+     * Builds the spec shared by a group: all caches that one configured name or pattern covers.
+     *
+     * @param isAutoConfigured whether the cache manager is Spring Boot's
+     */
+    static CacheSpec<Object> of(CacheGroup group, boolean isAutoConfigured, Environment environment) {
+        Level level = group.opener.level();
+        SpringCacheFormat springFormat = group.rootResolver().springFormat();
+        // With a custom manager or a wildcard, each cache may have its own TTL, so the spec holds only an upper limit.
+        boolean isSingleCache = isAutoConfigured && !CacheNames.hasWildcard(group.pattern);
+        Duration expiry = isSingleCache ? springFormat.maxExpiry() : SpringCacheFormat.MAX_EXPIRY;
+        Duration nullTtl = expiry.compareTo(MAX_NULL_TTL) < 0 ? expiry : MAX_NULL_TTL;
+        CacheSpec<Object> spec = CacheSpec.of(springFormat)
+                .agreement(level == Level.SOON_EQUAL ? Agreement.SOON_EQUAL : Agreement.NEVER_OLDER)
+                .expiry(expiry)
+                .absence(!isSingleCache || springFormat.isAllowNullValues() ? nullTtl : Duration.ZERO);
+        Map<String, Near> nearCaches = Binder.get(environment)
+                .bind(
+                        "lockstep.near-cache",
+                        Bindable.mapOf(String.class, Near.class),
+                        new ForeignVariableBindHandler(BindHandler.DEFAULT))
+                .orElse(Map.of());
+        String match = new CacheNames(nearCaches.keySet()).matchPattern(group.pattern, !isAutoConfigured);
+        Near near = match == null ? null : nearCaches.get(match);
+        return near == null || level == Level.PREPARE ? spec : near.applyTo(spec, level);
+    }
+}

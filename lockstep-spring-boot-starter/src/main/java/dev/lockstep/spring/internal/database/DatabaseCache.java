@@ -1,0 +1,478 @@
+package dev.lockstep.spring.internal.database;
+
+import dev.lockstep.client.NoPrimaryException;
+import dev.lockstep.readthrough.Changes;
+import dev.lockstep.readthrough.Lookup;
+import dev.lockstep.readthrough.ReadThrough;
+import dev.lockstep.spring.database.LockstepDatabaseProperties;
+import dev.lockstep.spring.internal.CacheDefinition;
+import dev.lockstep.spring.internal.ValueLoaders;
+import dev.lockstep.spring.internal.aop.FailureEvictor;
+import dev.lockstep.spring.internal.eviction.Eviction;
+import dev.lockstep.spring.internal.eviction.TransactionChanges;
+import dev.lockstep.spring.internal.jdbc.ValueSource;
+import dev.lockstep.spring.internal.key.KeyResolver;
+import dev.lockstep.spring.internal.key.ResolvedKey;
+import dev.lockstep.spring.internal.key.SpringCacheFormat;
+import dev.lockstep.spring.internal.load.CachedCall;
+import dev.lockstep.spring.internal.load.FirstLevelCaches;
+import dev.lockstep.spring.internal.load.ManualLoad;
+import dev.lockstep.spring.internal.load.PendingLoad;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.cache.Cache;
+import org.springframework.cache.support.SimpleValueWrapper;
+import org.springframework.dao.DataAccessResourceFailureException;
+import org.springframework.util.function.SingletonSupplier;
+
+/**
+ * A Spring {@code Cache} that is kept consistent with a database. It adapts Spring's separate get, put and evict calls to a
+ * {@code ReadThrough}, the underlying cache in Redis.
+ *
+ * <p>A miss <em>claims</em> the key (reserves the exclusive right to fill it), and starts a {@code PendingLoad}, which observes the
+ * thread's JDBC connections. The following put stores the value only if it is committed data from the database's primary, and no writer has
+ * changed the key meanwhile. Any other put, such as a {@code @CachePut}, becomes an eviction in the current transaction, so other callers
+ * never see uncommitted values. The thread-local {@code CachedCall} of the annotated method links a put to its miss; it is "read-only"
+ * unless the method has {@code @CachePut}.
+ *
+ * <p>There are three consistency levels:
+ *
+ * <ul>
+ *   <li>never-older: keys are locked and evicted before the commit, so no read returns a value older than the last commit;
+ *   <li>soon-equal: keys are evicted after the commit;
+ *   <li>prepare, a migration step: the <em>ordinary</em> (plain) Spring cache still serves reads, and evictions go to both caches.
+ * </ul>
+ */
+public final class DatabaseCache implements Cache {
+
+    private static final Logger log = LoggerFactory.getLogger(DatabaseCache.class);
+
+    /** The settings and state shared by all caches that one configured name or pattern covers. */
+    public final CacheGroup group;
+
+    private final String name;
+    /** Maps Spring's keys to those of the {@code ReadThrough}. Each key prefix, which may depend on the tenant, becomes a namespace. */
+    private final Supplier<KeyResolver> keyResolver;
+    /** Opens the {@code ReadThrough} lazily. {@code getOrNull()} returns null if it is not open yet and this thread must not wait. */
+    private final CacheOpener opener;
+
+    public DatabaseCache(CacheGroup group, CacheDefinition definition) {
+        this.group = group;
+        name = definition.name();
+        keyResolver = SingletonSupplier.of(() -> group.resolverFor(definition))::obtain;
+        opener = group.opener;
+    }
+
+    @Override
+    public String getName() {
+        return name;
+    }
+
+    @Override
+    public Object getNativeCache() {
+        return keyResolver.get().view(readThrough(), keyResolver.get().currentNamespace());
+    }
+
+    public LockstepDatabaseProperties.Level level() {
+        return opener.level();
+    }
+
+    public boolean isNeverOlder() {
+        return level() == LockstepDatabaseProperties.Level.NEVER_OLDER;
+    }
+
+    public ReadThrough<Object, Object> readThrough() {
+        return opener.get().readThrough();
+    }
+
+    /** The database that values are loaded from, with the calling thread's connections and transaction. */
+    public ValueSource source() {
+        return opener.get().source();
+    }
+
+    public Duration expiryOf(ResolvedKey key, @Nullable Object value, boolean synchronizedLoad) {
+        SpringCacheFormat springFormat = keyResolver.get().springFormat();
+        return value == null && !springFormat.isAllowNullValues()
+                ? Duration.ZERO
+                : springFormat.expiryOf(key.original(), value, synchronizedLoad);
+    }
+
+    /** The ordinary cache if it serves this read, at the level prepare; else null. */
+    private @Nullable Cache ordinaryCacheFor(ResolvedKey key) {
+        Cache ordinary = keyResolver.get().ordinaryCache();
+        return ordinary == null || opener.getOrNull() == null || isChangedInTransaction(key) ? null : ordinary;
+    }
+
+    @Override
+    public @Nullable ValueWrapper get(Object key) {
+        return find(keyResolver.get().resolve(key), CachedCall.current(), false);
+    }
+
+    /** Whether the current transaction has evicted this key. It must then bypass the cache to see its own writes. */
+    private boolean isChangedInTransaction(ResolvedKey key) {
+        TransactionChanges changes = TransactionChanges.current();
+        return changes != null && changes.has(this, key);
+    }
+
+    /**
+     * Looks a key up. On a miss, returns null and, if the caller will load the value, registers a {@link PendingLoad}.
+     *
+     * @param call the annotated method call that runs on a miss; null if the application calls the cache directly
+     * @param synchronizedLoad whether {@code sync = true} applies
+     */
+    private @Nullable ValueWrapper find(ResolvedKey key, @Nullable CachedCall call, boolean synchronizedLoad) {
+        CacheOpener.OpenCache opened = opener.getOrNull();
+        if (opened == null || isChangedInTransaction(key)) {
+            return null;
+        }
+        Cache ordinary = keyResolver.get().ordinaryCache();
+        if (ordinary != null) {
+            ValueWrapper found = ordinary.get(key.original());
+            if (found == null && call != null) {
+                call.expectPut();
+            }
+            return found;
+        }
+        // Bypass the cache if the application's custom RedisCacheWriter stores values in a way that cannot be
+        // reproduced.
+        if (keyResolver.get().springFormat().isWriterOpaque()) {
+            if (group.shouldLog("writer")) {
+                log.warn(
+                        "A call bypasses the cache {}, since its writer does more than GET a key for this caller",
+                        name);
+            }
+            opened.readThrough().recordUncachedLoad();
+            return null;
+        }
+        ReadThrough<Object, Object> readThrough =
+                keyResolver.get().view(opened.readThrough(), key, call == null ? null : call.method());
+        Object structuredKey = key.structured();
+
+        // peek() reads without claiming the key (reserving the right to fill it). Use it if no cacheable put can
+        // follow, or if this thread is already loading the key.
+        boolean mayLoad = call == null ? group.fillsOnPut() && !opened.source().holdsConnection() : call.isReadOnly();
+        if (!mayLoad || CachedCall.isLoading(this, key)) {
+            Lookup<Object> peeked = readThrough.peek(structuredKey);
+            if (!peeked.isFound() && call == null) {
+                readThrough.recordUncachedLoad();
+            }
+            return toValueWrapper(peeked);
+        }
+        // A manual load spans the application's own Cache.get and Cache.put (the setting fill-on-put). Drop an earlier
+        // one for this key.
+        ManualLoad.abandon(this, key);
+        // REQUIRES_NEW gives a fresh snapshot and JPA context only if it suspends a transaction of this database.
+        boolean requiresNew =
+                call != null && call.requiresNewTransaction() && opened.source().boundConnection() != null;
+        boolean readsLatest = requiresNew || opened.source().readsLatestCommitted();
+        Lookup<Object> lookup = readsLatest
+                ? lookUp(readThrough, opened.source(), structuredKey, synchronizedLoad)
+                : readThrough.peek(structuredKey);
+        // A transaction that has run no statement has no old snapshot yet, so the key can be claimed after all.
+        if (!readsLatest && !lookup.isFound() && opened.source().isInIdleTransaction()) {
+            readsLatest = true;
+            lookup = readThrough.lookUpWithoutWaiting(structuredKey);
+        }
+        if (lookup.isFound()) {
+            return toValueWrapper(lookup);
+        }
+        if (readsLatest) {
+            FirstLevelCaches.clearMyBatis();
+        } else {
+            readThrough.recordUncachedLoad();
+        }
+        PendingLoad load = new PendingLoad(this, key, lookup, opened.source(), requiresNew);
+        // mayFill() means that this caller holds the claim. Release it if the transaction may see old or uncommitted
+        // data.
+        if (!readsLatest || (lookup.mayFill() && !load.checkTransaction())) {
+            logUncacheableLoad();
+            load.abandon(); // now, so that nobody waits for it
+        }
+        // Keep the load until its put. A never-older cache does so even without a claim, to verify that the primary
+        // answers.
+        if (call == null) {
+            if (readsLatest) {
+                ManualLoad.begin(load);
+            }
+        } else if (lookup.mayFill() || isNeverOlder()) {
+            call.add(load);
+        } else {
+            call.runAtEnd(lookup::close); // closing records the load's duration
+        }
+        return null;
+    }
+
+    private Lookup<Object> lookUp(
+            ReadThrough<Object, Object> readThrough, ValueSource source, Object key, boolean synchronizedLoad) {
+        // Do not wait for a load that may need this thread's connection, or whose manual put may never come.
+        if (source.holdsConnection() || (group.fillsOnPut() && !synchronizedLoad)) {
+            return readThrough.lookUpWithoutWaiting(key);
+        }
+        return synchronizedLoad ? readThrough.lookUp(key) : readThrough.lookUpWithAdaptiveWait(key);
+    }
+
+    private void logUncacheableLoad() {
+        if (group.shouldLog("old snapshot")) {
+            log.info(
+                    "A value of the cache {} is not cached, since it may not be what is committed. It"
+                            + " was loaded in a transaction that may have written or have a snapshot, with READ"
+                            + " UNCOMMITTED, or where JPA has entities already. Other calls fill the cache, and so"
+                            + " does a method with @Transactional(propagation = REQUIRES_NEW) within a transaction",
+                    name);
+        }
+    }
+
+    private static @Nullable ValueWrapper toValueWrapper(Lookup<Object> lookup) {
+        return lookup.isFound() ? new SimpleValueWrapper(lookup.value()) : null;
+    }
+
+    @Override
+    public <T> @Nullable T get(Object key, @Nullable Class<T> type) {
+        ValueWrapper found = get(key);
+        Object value = found == null ? null : found.get();
+        if (value != null && type != null && !type.isInstance(value)) {
+            throw new IllegalStateException("The cache " + name + " has a "
+                    + value.getClass().getName() + " at this key; expected a " + type.getName());
+        }
+        @SuppressWarnings("unchecked")
+        T typed = (T) value;
+        return typed;
+    }
+
+    @Override
+    public <T> @Nullable T get(Object key, Callable<T> loader) {
+        ResolvedKey resolved = keyResolver.get().resolve(key);
+        Cache ordinary = ordinaryCacheFor(resolved);
+        if (ordinary != null) {
+            return ordinary.get(key, loader);
+        }
+        CachedCall call = CachedCall.beginLoading();
+        try {
+            ValueWrapper found = find(resolved, call, true);
+            if (found != null) {
+                return unwrapped(found);
+            }
+            T value = ValueLoaders.call(key, () -> CachedCall.runWithRetries(loader::call));
+            completeLoad(call, resolved, value, true);
+            return value;
+        } finally {
+            call.end();
+        }
+    }
+
+    @SuppressWarnings({"unchecked", "TypeParameterUnusedInFormals"}) // as Spring's interface has it
+    private static <T> @Nullable T unwrapped(ValueWrapper found) {
+        return (T) found.get();
+    }
+
+    @Override
+    public @Nullable CompletableFuture<?> retrieve(Object key) {
+        ValueWrapper found = get(key);
+        return found == null ? null : CompletableFuture.completedFuture(found);
+    }
+
+    @Override
+    public <T> CompletableFuture<T> retrieve(Object key, Supplier<CompletableFuture<T>> loader) {
+        ResolvedKey resolved = keyResolver.get().resolve(key);
+        Cache ordinary = ordinaryCacheFor(resolved);
+        if (ordinary != null) {
+            return ordinary.retrieve(key, loader);
+        }
+        CachedCall call = CachedCall.beginLoading();
+        try {
+            ValueWrapper found = find(resolved, call, true);
+            if (found != null) {
+                return CompletableFuture.completedFuture(unwrapped(found));
+            }
+            CompletableFuture<T> loading = CachedCall.runWithRetries(loader::get);
+            PendingLoad load = call.takeLoad(this, resolved);
+            return load == null
+                    ? loading
+                    : loading.whenComplete((value, failure) -> {
+                        // A load that ends without the caller's context may have read another tenant's rows.
+                        if (failure == null && keyResolver.get().stillResolvesTo(resolved)) {
+                            load.completeAsync(value);
+                        } else {
+                            load.abandon();
+                        }
+                    });
+        } finally {
+            call.end();
+        }
+    }
+
+    /** Caches a value that this thread has loaded after its miss. Any other put evicts, since its value may never be committed. */
+    @Override
+    public void put(Object key, @Nullable Object value) {
+        CachedCall call = CachedCall.current();
+        if (call != null && call.isReadOnly()) {
+            ResolvedKey resolved = keyResolver.get().resolve(key);
+            Cache ordinary = ordinaryCacheFor(resolved);
+            if (ordinary != null) {
+                ordinary.put(key, value);
+            }
+            completeLoad(call, resolved, value, false);
+        } else if (call != null || !new ManualLoad.Put(this, keyResolver.get()).tryFill(key, value)) {
+            requestEviction(key);
+        }
+    }
+
+    /** Looks the key up without claiming it, since the value was computed before this call and may be stale. */
+    @Override
+    public @Nullable ValueWrapper putIfAbsent(Object key, @Nullable Object value) {
+        // A call that is not read-only keeps get() from starting a load.
+        CachedCall withoutLoad = CachedCall.begin(null, false, false);
+        ValueWrapper found;
+        try {
+            found = get(key);
+        } finally {
+            withoutLoad.end();
+        }
+        if (found == null) {
+            put(key, value);
+        }
+        return found;
+    }
+
+    private void completeLoad(CachedCall call, ResolvedKey key, @Nullable Object value, boolean synchronizedLoad) {
+        PendingLoad load = call.takeLoad(this, key);
+        if (load == null) {
+            return;
+        }
+        if (call.isAsync()) {
+            load.completeAsync(value);
+        } else {
+            load.complete(value, synchronizedLoad);
+        }
+    }
+
+    @Override
+    public void evict(Object key) {
+        requestEviction(key);
+    }
+
+    @Override
+    public void clear() {
+        requestEviction(null);
+    }
+
+    /** @param key null if it is the whole cache */
+    private void requestEviction(@Nullable Object key) {
+        requestEviction(keyResolver.get().eviction(key), key);
+    }
+
+    /** Adds the eviction to the current Spring transaction. Without a transaction it evicts now, or as soon as the cache is open. */
+    public void requestEviction(Eviction eviction, @Nullable Object key) {
+        TransactionChanges changes = TransactionChanges.currentOrRegister();
+        CachedCall call = CachedCall.current();
+        if (call != null && !call.isAsync()) {
+            repeatIfTooEarlyOrLate(call, eviction, changes != null);
+        }
+        if (changes != null) {
+            try {
+                changes.add(this, eviction);
+                // A routing DataSource may run its own transaction, which Spring's commit and rollback do not control.
+                source().evictInExternalTransaction(this, eviction);
+            } catch (DataAccessResourceFailureException e) {
+                changes.failCommit(e);
+                throw e;
+            }
+        } else if (opener.getOrNull() != null) {
+            evictUnlessAlreadyFailed(eviction, key, call);
+        } else {
+            opener.openAsync().thenRun(() -> evictNow(eviction)).whenComplete((done, failure) -> {
+                if (failure != null) {
+                    log.error(
+                            "An entry of the cache {} was not removed, and may be old until it expires", name, failure);
+                }
+            });
+        }
+    }
+
+    /**
+     * Schedules a second eviction for the end of the method, in two cases. Without a transaction, {@code beforeInvocation} evicts before
+     * the method's changes. In a transaction at soon-equal, the eviction waits for the caller's commit, although the method may commit its
+     * own transaction earlier.
+     */
+    private void repeatIfTooEarlyOrLate(CachedCall call, Eviction eviction, boolean inTransaction) {
+        if (inTransaction ? level() != LockstepDatabaseProperties.Level.SOON_EQUAL : call.hasRun()) {
+            return;
+        }
+        call.runAtEnd(() -> {
+            try {
+                if ((!inTransaction || call.hasCommitted()) && opener.getOrNull() != null) {
+                    evictNow(eviction);
+                }
+            } catch (RuntimeException e) {
+                log.error("An entry of the cache {} was not removed, and may be old until it expires", name, e);
+            }
+        });
+    }
+
+    /**
+     * Evicts now, unless the same eviction has just failed this call. {@link FailureEvictor} repeats the evictions of a failed method,
+     * which would wait for Redis a second time.
+     */
+    private void evictUnlessAlreadyFailed(Eviction eviction, @Nullable Object key, @Nullable CachedCall call) {
+        Object id = Arrays.asList(this, key);
+        if (call != null && call.failsBecauseOf(id)) {
+            return;
+        }
+        try {
+            evictNow(eviction);
+        } catch (RuntimeException e) {
+            log.error(
+                    "An entry of the cache {} was not removed, and may be old until it expires. The call fails, but what it has committed stays: {}",
+                    name,
+                    e.toString());
+            if (call != null) {
+                call.onEvictionFailed(id);
+            }
+            if (e instanceof NoPrimaryException) { // its own text says that the call is safe to repeat
+                throw new NoPrimaryException("An entry of the cache " + name
+                        + " was not removed, since Redis had no primary. What the method has committed"
+                        + " stays, so do not repeat it: evict the entry when Redis is back, or let it expire");
+            }
+            throw e;
+        }
+    }
+
+    private void evictNow(Eviction eviction) {
+        // The call returns true if it has locked and evicted the keys in a transaction that Spring does not manage.
+        if (!source().evictInExternalTransaction(this, eviction)) {
+            Changes changes = new Changes();
+            eviction.addTo(changes, readThrough());
+            // Invalidates the keys as changes that are already committed.
+            changes.committed();
+        }
+        if (eviction.plainEviction() != null) {
+            evictPlain(eviction.plainEviction());
+        }
+    }
+
+    /** Warns once that readers may have got an older value between the commit and this change. */
+    public void warnOfLateEviction() {
+        if (level() != LockstepDatabaseProperties.Level.SOON_EQUAL && group.shouldLog("late eviction")) {
+            log.warn(
+                    "The cache {} was changed outside of a transaction of its database, so it evicts only after the commit. If the"
+                            + " process dies in between, the old value stays until it expires. If the rows are in another DataSource, set {}.data-source",
+                    name,
+                    group.propertyPrefix());
+        }
+    }
+
+    /** Removes the entry from Spring's own cache. Instances that do not use the level never-older yet still read that entry. */
+    public void evictPlain(Runnable eviction) {
+        try {
+            eviction.run();
+        } catch (RuntimeException e) {
+            log.error("An entry of the cache {} was not removed, and may be old until it expires", name, e);
+        }
+    }
+}

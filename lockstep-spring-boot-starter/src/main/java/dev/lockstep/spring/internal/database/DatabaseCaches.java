@@ -1,0 +1,370 @@
+package dev.lockstep.spring.internal.database;
+
+import dev.lockstep.readthrough.CacheSpec;
+import dev.lockstep.readthrough.Changes;
+import dev.lockstep.readthrough.DatabaseException;
+import dev.lockstep.readthrough.FollowRule;
+import dev.lockstep.readthrough.ReadThrough;
+import dev.lockstep.spring.database.LockstepDatabaseProperties;
+import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
+import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
+import dev.lockstep.spring.internal.AnnotatedNames;
+import dev.lockstep.spring.internal.BeanMethod;
+import dev.lockstep.spring.internal.CacheDefinition;
+import dev.lockstep.spring.internal.CacheNames;
+import dev.lockstep.spring.internal.DatabaseCacheFactory;
+import dev.lockstep.spring.internal.EffectiveSettings;
+import dev.lockstep.spring.internal.ExtendedManagers;
+import dev.lockstep.spring.internal.eviction.TemplateDeletions;
+import dev.lockstep.spring.internal.follow.FollowedMethods;
+import dev.lockstep.spring.internal.jdbc.ValueSource;
+import dev.lockstep.spring.internal.jdbc.ValueSources;
+import dev.lockstep.spring.internal.key.KeyResolver;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.cache.Cache;
+import org.springframework.cache.interceptor.CacheInterceptor;
+import org.springframework.cache.interceptor.CacheOperation;
+import org.springframework.core.annotation.Order;
+import org.springframework.core.env.Environment;
+import org.springframework.dao.DataAccessException;
+import org.springframework.dao.DataAccessResourceFailureException;
+import org.springframework.util.function.SingletonSupplier;
+
+/**
+ * Creates, opens and describes an application's database caches: the Spring caches that {@code lockstep.cache.NAME.database} keeps
+ * consistent with a database. The caches that one configured name or pattern covers form a <em>group</em>.
+ *
+ * <p>At the level never-older, keys are invalidated before the commit; at soon-equal, after it. Prepare is a migration step in which
+ * Spring's ordinary cache still serves reads. A cache that <em>follows</em> tables is also invalidated from the database's change log.
+ */
+@Order(0) // a cache's level comes first in its description
+public final class DatabaseCaches
+        implements DatabaseCacheFactory, EffectiveSettings, SmartInitializingSingleton, AutoCloseable {
+
+    private static final Logger log = LoggerFactory.getLogger(DatabaseCaches.class);
+
+    private static final String MIGRATION_ADVICE =
+            " Flyway and Liquibase find that file on the class path. Or let the application create"
+                    + " the tables: lockstep.database.create-tables=true";
+
+    private final ConfigurableListableBeanFactory beans;
+    private final Environment environment;
+    /** Opens the database behind each group, once per DataSource. */
+    private final ValueSources sources;
+
+    private final LockstepDatabaseProperties properties;
+    /** The application's Redis cache managers, whose caches Lockstep replaces. */
+    private final ExtendedManagers managers;
+
+    private final Map<String, CacheGroup> groups = new LinkedHashMap<>();
+    private volatile Set<String> patternsWithoutAnnotation = Set.of();
+    private volatile Set<String> patternsWithoutCacheable = Set.of();
+
+    public DatabaseCaches(
+            ConfigurableListableBeanFactory beans,
+            Environment environment,
+            LockstepDatabaseProperties properties,
+            ExtendedManagers managers) {
+        this.beans = beans;
+        this.environment = environment;
+        this.properties = properties;
+        this.managers = managers;
+        sources = new ValueSources(beans, properties.follow(), managers);
+        properties.cache().forEach((pattern, settings) -> {
+            if (settings.database() != null) {
+                groups.put(
+                        pattern,
+                        new CacheGroup(pattern, settings, managers, followedMethods(pattern, settings), this::open));
+            }
+        });
+    }
+
+    private @Nullable FollowedMethods followedMethods(String pattern, Named settings) {
+        List<FollowRule> rules;
+        try {
+            rules = settings.follow().isEmpty() || settings.database() == Level.PREPARE
+                    ? List.of()
+                    : FollowRule.parse(String.join(",", settings.follow()));
+        } catch (IllegalArgumentException e) {
+            return null; // reported when the cache opens, together with the errors of other caches
+        }
+        return rules.isEmpty()
+                ? null
+                : new FollowedMethods(
+                        rules,
+                        name -> pattern.equals(names().match(name, true)),
+                        SingletonSupplier.of(() ->
+                                beans.getBeanProvider(CacheInterceptor.class).getIfUnique()));
+    }
+
+    @Override
+    public CacheNames names() {
+        return new CacheNames(groups.keySet());
+    }
+
+    @Override
+    public Cache create(String pattern, CacheDefinition definition) {
+        return new DatabaseCache(Objects.requireNonNull(groups.get(pattern)), definition);
+    }
+
+    @Override
+    public boolean hasCreated(Cache cache) {
+        return cache instanceof DatabaseCache;
+    }
+
+    @Override
+    public Map<String, String> caches() {
+        Map<String, String> caches = new LinkedHashMap<>();
+        groups.forEach((pattern, group) -> {
+            Named settings = group.settings;
+            String source = sources.dataSourceNameOf(group);
+            caches.put(
+                    pattern,
+                    group.levelName()
+                            + (source == null ? "" : " on " + source)
+                            + (settings.follow().isEmpty() || settings.database() == Level.PREPARE
+                                    ? ""
+                                    : ", follows " + String.join(", ", settings.follow()))
+                            + (settings.rollout() ? ", rollout" : "")
+                            + (group.fillsOnPut() ? ", fill-on-put" : "")
+                            + (settings.strict() ? ", strict" : "")
+                            + describeMatches(pattern)
+                            + (patternsWithoutCacheable.contains(pattern) ? " (no @Cacheable names it)" : ""));
+            if (group.followedMethods != null) {
+                group.followedMethods.describe().forEach((method, text) -> caches.put(pattern + " in " + method, text));
+            }
+        });
+        return caches;
+    }
+
+    /** The annotated names that a pattern with a wildcard covers. */
+    private String describeMatches(String pattern) {
+        if (!CacheNames.hasWildcard(pattern)) {
+            return "";
+        }
+        CacheNames names = names();
+        List<String> matches = managers.operations().keySet().stream()
+                .filter(name -> pattern.equals(names.match(name, true)))
+                .sorted()
+                .toList();
+        return matches.isEmpty() ? "" : ", covers " + matches;
+    }
+
+    @Override
+    public Map<String, String> ineffectiveProperties() {
+        Map<String, String> ineffective = new LinkedHashMap<>();
+        properties.cache().forEach((pattern, settings) -> {
+            String property = CacheNames.property("lockstep.cache", pattern);
+            if (settings.database() == null) {
+                ineffective.put(property, property + ".database is not set, and .follow names no table");
+            } else if (settings.database() == Level.PREPARE
+                    && !settings.follow().isEmpty()) {
+                ineffective.put(property + ".follow", "the cache is on prepare");
+            }
+        });
+        return ineffective;
+    }
+
+    @Override
+    public Map<String, String> healthDetails() {
+        Map<String, String> details = new LinkedHashMap<>();
+        groups.forEach((pattern, group) -> {
+            if (!group.settings.follow().isEmpty()) {
+                details.put(
+                        "cache " + pattern,
+                        (patternsWithoutAnnotation.contains(pattern) ? "no annotation names it; " : "")
+                                + group.opener.describeFollowStatus());
+            }
+        });
+        return details;
+    }
+
+    /** Derives the settings of the underlying cache from Spring's, and adds the followed tables with their staleness bound. */
+    private CacheSpec<Object> spec(CacheGroup group) {
+        CacheSpec<Object> spec = CacheSpecs.of(group, managers.isAutoConfigured(), environment);
+        if (group.settings.follow().isEmpty() || group.opener.level() == Level.PREPARE) {
+            return spec;
+        }
+        if (group.opener.level() == Level.SOON_EQUAL) {
+            throw new IllegalStateException(group.mainSetting() + " needs never-older. Remove " + group.levelSetting());
+        }
+        try {
+            return spec.follow(
+                    String.join(",", group.settings.follow()),
+                    properties.follow().bound());
+        } catch (IllegalArgumentException e) {
+            throw new IllegalStateException(group.mainSetting() + ": " + e.getMessage(), e);
+        }
+    }
+
+    /** Opens a group's database, and the {@code ReadThrough} (the underlying cache in Redis) that all its caches share. */
+    private CacheOpener.OpenCache open(CacheGroup group) {
+        // The key mapping of the group's representative cache supplies the name and the default key prefix.
+        KeyResolver resolver = group.rootResolver();
+        try {
+            ValueSource source = sources.getOrOpen(group);
+            ReadThrough<Object, Object> readThrough = createReadThrough(source, resolver, spec(group));
+            if (group.opener.level() == Level.PREPARE) {
+                clearLeftoverEntries(group.pattern, readThrough, resolver);
+            }
+            return new CacheOpener.OpenCache(readThrough, source);
+        } catch (DatabaseException e) {
+            throw new IllegalStateException(
+                    group.mainSetting() + ": " + e.getMessage() + (e.isTableMissing() ? MIGRATION_ADVICE : ""), e);
+        } catch (SQLException e) {
+            throw new DataAccessResourceFailureException(
+                    "The database of the cache " + group.pattern + " cannot be reached: " + e.getMessage(), e);
+        }
+    }
+
+    private ReadThrough<Object, Object> createReadThrough(
+            ValueSource source, KeyResolver resolver, CacheSpec<Object> spec) throws SQLException {
+        try {
+            return source.caches().cacheIn(resolver.defaultNamespace(), resolver.cacheName(), spec);
+        } catch (DatabaseException e) {
+            if (!properties.database().createTables() || !e.isTableMissing()) {
+                throw e;
+            }
+            try {
+                source.createTables();
+            } catch (DataAccessResourceFailureException unreachable) {
+                throw unreachable;
+            } catch (DataAccessException refusal) {
+                throw new IllegalStateException(
+                        "lockstep.database.create-tables=true, but the database refuses it ("
+                                + refusal.getMostSpecificCause().getMessage() + "). " + e.getMessage(),
+                        refusal);
+            }
+            return source.caches().cacheIn(resolver.defaultNamespace(), resolver.cacheName(), spec);
+        }
+    }
+
+    /**
+     * At the migration level prepare, clears the entries that never-older processes cached earlier. They may have missed evictions since,
+     * and must be gone when such processes return. Does not wait, since Redis may be unreachable.
+     */
+    private static void clearLeftoverEntries(
+            String name, ReadThrough<Object, Object> readThrough, KeyResolver resolver) {
+        Changes changes = new Changes();
+        resolver.evictionOfAllPrefixes().addTo(changes, readThrough);
+        // afterwards() deletes the keys in Redis, outside any transaction.
+        CompletableFuture.runAsync(changes::afterwards, CacheOpener::runInBackground)
+                .whenComplete((done, failure) -> {
+                    if (failure != null) {
+                        log.error(
+                                "Older entries of the cache {} were not removed. Restart this process before"
+                                        + " others make the cache never-older",
+                                name,
+                                failure);
+                    }
+                });
+    }
+
+    /** Visits the caches whose database is reachable. Call it only after all singletons are created. */
+    public void forEach(Consumer<ReadThrough<?, ?>> visitor) {
+        openAll().forEach(group -> visitor.accept(group.opener.get().readThrough()));
+    }
+
+    /** Opens all caches. This runs after all singletons are created, so that database migrations have finished. */
+    @Override
+    public void afterSingletonsInstantiated() {
+        if (beans.containsBean("org.springframework.cache.config.internalCacheAspect")) {
+            throw new IllegalStateException("lockstep.cache.*.database is set for " + String.join(", ", groups.keySet())
+                    + ", but @EnableCaching has mode = ASPECTJ. Expected AdviceMode.PROXY, its default");
+        }
+        openAll();
+        // If the application deletes Spring's usual cache keys by RedisTemplate, turn that into evictions.
+        TemplateDeletions deletions = new TemplateDeletions(groups.values(), managers);
+        if (!deletions.isEmpty()) {
+            managers.setKeyCommandListener(deletions);
+        }
+        Map<String, List<CacheOperation>> operations = managers.operations();
+        Set<String> annotated = operations.keySet();
+        patternsWithoutAnnotation = patternsWithout(annotated);
+        patternsWithoutCacheable = patternsWithout(AnnotatedNames.cacheableNames(operations));
+        SingletonSupplier<List<BeanMethod>> methods =
+                SingletonSupplier.of(() -> BeanMethod.allOf(beans).toList());
+        for (CacheGroup group : groups.values()) {
+            if (group.followedMethods != null) {
+                group.followedMethods.register(methods.obtain().stream());
+            }
+            if (patternsWithoutAnnotation.contains(group.pattern) && !group.fillsOnPut()) {
+                log.warn(
+                        "{} is set, but no annotation names that cache. The annotations have {}. Check its spelling,"
+                                + " unless your code or a lazy bean asks for it",
+                        group.propertyPrefix(),
+                        annotated);
+            }
+        }
+    }
+
+    /** The configured patterns that match none of these cache names. */
+    private Set<String> patternsWithout(Collection<String> caches) {
+        CacheNames names = names();
+        Set<String> unmatched = new HashSet<>(groups.keySet());
+        caches.forEach(cache -> unmatched.remove(names.match(cache, true)));
+        return unmatched;
+    }
+
+    /** Opens all caches, and reports their configuration errors together. Returns those whose database is reachable. */
+    private List<CacheGroup> openAll() {
+        List<CacheGroup> opened = new ArrayList<>();
+        List<IllegalStateException> failures = new ArrayList<>();
+        for (CacheGroup group : groups.values()) {
+            try {
+                if (tryOpen(group)) {
+                    opened.add(group);
+                }
+            } catch (IllegalStateException e) {
+                failures.add(e);
+            }
+        }
+        if (!failures.isEmpty()) {
+            throw failures.size() == 1
+                    ? failures.get(0)
+                    : new IllegalStateException(mergeMessages(failures), failures.get(0));
+        }
+        return opened;
+    }
+
+    /** Their indented lines are SQL. Each statement comes once and at the end, so that all can be pasted together. */
+    private static String mergeMessages(List<IllegalStateException> failures) {
+        return failures.stream()
+                .flatMap(failure -> String.valueOf(failure.getMessage()).lines())
+                .distinct()
+                .sorted(Comparator.comparing(line -> line.startsWith(" ")))
+                .collect(Collectors.joining("\n", "", "\n"));
+    }
+
+    private static boolean tryOpen(CacheGroup group) {
+        try {
+            group.opener.get();
+            return true;
+        } catch (DataAccessResourceFailureException e) {
+            log.warn("{}. It is tried again with the next call", e.getMessage());
+            return false;
+        }
+    }
+
+    @Override
+    public void close() {
+        sources.close();
+    }
+}

@@ -1,0 +1,64 @@
+package dev.lockstep.spring.internal.eviction;
+
+import dev.lockstep.spring.internal.load.CachedCall;
+import java.sql.SQLException;
+import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.springframework.dao.DataAccessResourceFailureException;
+import org.springframework.transaction.ConfigurableTransactionManager;
+import org.springframework.transaction.TransactionException;
+import org.springframework.transaction.TransactionExecution;
+import org.springframework.transaction.TransactionExecutionListener;
+import org.springframework.transaction.TransactionStatus;
+
+/**
+ * Reports a transaction's changes to the caches just before its commit, after all {@code beforeCommit} callbacks. It listens
+ * to every transaction manager.
+ *
+ * <p>It must not throw a {@link TransactionException}: Spring would not roll back, but commit by {@code setAutoCommit(true)}.
+ */
+public final class CommitHook implements TransactionExecutionListener, BeanPostProcessor {
+
+    @Override
+    public Object postProcessAfterInitialization(Object bean, String name) {
+        if (bean instanceof ConfigurableTransactionManager manager) {
+            // Spring Boot may have added it already, and others after it.
+            manager.getTransactionExecutionListeners().remove(this);
+            manager.addListener(this);
+        }
+        return bean;
+    }
+
+    @Override
+    public void beforeCommit(TransactionExecution transaction) {
+        // Releasing a savepoint is not a commit, and PostgreSQL drops locks on a rollback to an earlier savepoint.
+        if (transaction.isNested() || transaction.isRollbackOnly()) {
+            return;
+        }
+        // Lets running cache loads check this transaction's connection; true stands for a commit.
+        CachedCall.onTransactionEnding(true);
+        if (TransactionChanges.current() == null) {
+            return;
+        }
+        try {
+            // Flush first. Otherwise JPA would write while the cache keys' database locks are held, and might evict
+            // more keys.
+            if (transaction instanceof TransactionStatus status && !transaction.isReadOnly()) {
+                status.flush();
+            }
+            TransactionChanges changes = TransactionChanges.current();
+            if (changes != null) {
+                changes.beforeCommit();
+            }
+        } catch (SQLException | TransactionException e) {
+            throw new DataAccessResourceFailureException(
+                    "The transaction is rolled back, since its caches could not be prepared for the commit: "
+                            + e.getMessage(),
+                    e);
+        }
+    }
+
+    @Override
+    public void beforeRollback(TransactionExecution transaction) {
+        CachedCall.onTransactionEnding(false);
+    }
+}

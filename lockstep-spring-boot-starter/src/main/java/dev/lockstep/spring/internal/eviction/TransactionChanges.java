@@ -1,0 +1,119 @@
+package dev.lockstep.spring.internal.eviction;
+
+import dev.lockstep.readthrough.Changes;
+import dev.lockstep.spring.internal.database.DatabaseCache;
+import dev.lockstep.spring.internal.jdbc.ValueSource;
+import dev.lockstep.spring.internal.key.ResolvedKey;
+import java.sql.SQLException;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/**
+ * Collects the cache evictions of the current transaction. For never-older (strongly consistent) caches, {@link CommitHook} applies them
+ * just before the commit. For soon-equal (eventually consistent) caches they follow after it. Spring keeps this object with the
+ * transaction, even while that is suspended.
+ */
+public final class TransactionChanges implements TransactionSynchronization {
+
+    private static final Logger log = LoggerFactory.getLogger(TransactionChanges.class);
+
+    /** The keys to evict, by the database that their caches load from. */
+    private final Map<ValueSource, Changes> changesBySource = new LinkedHashMap<>();
+    /** Evictions from Spring's ordinary caches of the same names, which other code may still read. */
+    private final Map<DatabaseCache, Set<Runnable>> plainEvictions = new LinkedHashMap<>();
+    /** The databases whose evictions were all handled before the commit. */
+    private final Set<ValueSource> preparedSources = new HashSet<>();
+
+    private @Nullable RuntimeException commitFailure;
+
+    /** The changes of the current transaction; null if there are none. */
+    public static @Nullable TransactionChanges current() {
+        if (TransactionSynchronizationManager.isSynchronizationActive()) {
+            for (TransactionSynchronization synchronization : TransactionSynchronizationManager.getSynchronizations()) {
+                if (synchronization instanceof TransactionChanges existing) {
+                    return existing;
+                }
+            }
+        }
+        return null;
+    }
+
+    /** The changes of the current transaction; null if there is no transaction. */
+    public static @Nullable TransactionChanges currentOrRegister() {
+        TransactionChanges existing = current();
+        if (existing == null
+                && TransactionSynchronizationManager.isSynchronizationActive()
+                && TransactionSynchronizationManager.isActualTransactionActive()) {
+            existing = new TransactionChanges();
+            TransactionSynchronizationManager.registerSynchronization(existing);
+        }
+        return existing;
+    }
+
+    public void add(DatabaseCache cache, Eviction eviction) {
+        ValueSource source = cache.source();
+        Changes changes = changesBySource.computeIfAbsent(source, any -> new Changes());
+        eviction.addTo(changes, cache.readThrough());
+        Set<Runnable> plain = plainEvictions.computeIfAbsent(cache, any -> new LinkedHashSet<>());
+        if (eviction.plainEviction() != null) {
+            plain.add(eviction.plainEviction());
+        }
+        preparedSources.remove(source);
+    }
+
+    /** Makes the commit fail because an eviction could not be registered, even if the caller catches that exception. */
+    public void failCommit(RuntimeException cause) {
+        commitFailure = cause;
+    }
+
+    public boolean has(DatabaseCache cache, ResolvedKey key) {
+        Changes changes = changesBySource.get(cache.source());
+        return changes != null && changes.has(cache.readThrough().in(key.namespace()), key.structured());
+    }
+
+    /** Locks and evicts the keys of never-older caches, for each database that takes part in this transaction. */
+    void beforeCommit() throws SQLException {
+        if (commitFailure != null) {
+            throw new SQLException(commitFailure.getMessage(), commitFailure);
+        }
+        for (Map.Entry<ValueSource, Changes> entry : changesBySource.entrySet()) {
+            if (entry.getKey().beforeCommit(entry.getValue())) {
+                preparedSources.add(entry.getKey());
+            }
+        }
+    }
+
+    /** Deletes the keys of soon-equal caches, and those that were not reported before the commit. */
+    @Override
+    public void afterCompletion(int status) {
+        if (status == STATUS_ROLLED_BACK) {
+            return;
+        }
+        changesBySource.forEach((source, changes) -> {
+            try {
+                // afterCommit() evicts only from soon-equal caches; committed() evicts from all.
+                if (preparedSources.contains(source)) {
+                    changes.afterCommit();
+                } else {
+                    changes.committed();
+                }
+            } catch (RuntimeException e) {
+                log.error("The eviction after a commit failed: {} may show older values until they expire", changes, e);
+            }
+        });
+        plainEvictions.forEach((cache, evictions) -> {
+            if (status == STATUS_COMMITTED && !preparedSources.contains(cache.source())) {
+                cache.warnOfLateEviction();
+            }
+            evictions.forEach(cache::evictPlain);
+        });
+    }
+}

@@ -1,0 +1,334 @@
+package dev.lockstep.spring.internal.load;
+
+import dev.lockstep.readthrough.Lookup;
+import dev.lockstep.spring.internal.database.DatabaseCache;
+import dev.lockstep.spring.internal.jdbc.OpenConnections;
+import dev.lockstep.spring.internal.jdbc.ValueSource;
+import dev.lockstep.spring.internal.key.ResolvedKey;
+import java.sql.Connection;
+import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/**
+ * A cache miss whose value an application method is loading. This class observes the method's connections and transactions, to cache the
+ * value only if it is committed data from the primary, read after the cache lookup. Not thread-safe.
+ *
+ * <ol>
+ *   <li>Before the method, {@link #checkTransaction} rejects a transaction that may have writes or an old snapshot.
+ *   <li>During the method, the {@code on...} callbacks <em>check</em> each connection on commit or close: they query which server it leads
+ *       to, and whether it saw the latest committed data.
+ *   <li>After the method, {@link #needsAnotherRun} checks the remaining connections and decides.
+ *   <li>{@link #complete} stores the value if the lookup holds the key's <em>claim</em>, the exclusive right to fill it.
+ * </ol>
+ *
+ * <p>A <em>bound</em> connection is one that Spring has bound to the thread. An <em>unwatched</em> connection has no proxy that reports its
+ * statements to this load. With the setting {@code strict}, only loads that were observed, in the default schema, are cached.
+ */
+public final class PendingLoad {
+
+    private static final Logger log = LoggerFactory.getLogger(PendingLoad.class);
+
+    final DatabaseCache cache;
+    final ResolvedKey key;
+    private final Lookup<Object> lookup;
+    /**
+     * The cache's database. Its {@code mayCacheFrom...} methods check a connection; their last argument says whether the connection
+     * predates the cache lookup, and so may have an old snapshot.
+     */
+    public final ValueSource source;
+    /** Accumulates which servers have answered, in its {@code check}, and decides on retries. */
+    public final LoadConnections connections;
+    /** The holder of the connection that was bound at the lookup; null if there was none. */
+    private final @Nullable Object boundAtLookup;
+    /** Whether the thread had a bound connection before the lookup, which may have an older snapshot. */
+    private final boolean hadBoundConnection;
+
+    private final boolean requiresNew;
+    private final Set<Connection> connectionsToCheck = Collections.newSetFromMap(new IdentityHashMap<>(2));
+    /** The unwatched connections that the thread held at the lookup, which the method may use unnoticed. */
+    private final List<Connection> unwatchedConnections;
+
+    /** The connections that were in a transaction when the load got them. */
+    private final Set<Connection> enlistedConnections = Collections.newSetFromMap(new IdentityHashMap<>(2));
+
+    private boolean usedUnwatched;
+    private volatile boolean isQuerying;
+    private final AtomicInteger queryCount = new AtomicInteger();
+    private boolean anyConnectionChecked;
+    private boolean ownTransactionCommitted;
+    /** Set once anything suggests that the value may be stale or uncommitted. */
+    private boolean mayBeStale;
+
+    /** Null until the method's last run has ended. */
+    private @Nullable Boolean cacheable;
+
+    /**
+     * Created after the lookup, and before anything is loaded.
+     *
+     * @param requiresNew whether the method runs in a transaction of its own, by its annotation
+     */
+    public PendingLoad(
+            DatabaseCache cache, ResolvedKey key, Lookup<Object> lookup, ValueSource source, boolean requiresNew) {
+        this.cache = cache;
+        this.key = key;
+        this.lookup = lookup;
+        this.source = source;
+        boundAtLookup = source.boundConnection();
+        hadBoundConnection = boundAtLookup != null;
+        this.requiresNew = requiresNew;
+        connections = new LoadConnections(cache, source, requiresNew);
+        unwatchedConnections = isInTransaction() ? List.of() : source.unwatchedConnections();
+    }
+
+    boolean isFor(DatabaseCache other, ResolvedKey otherKey) {
+        return cache.group == other.group && key.isSameEntry(otherKey);
+    }
+
+    /** Checks the caller's transaction before the load. Returns false if the value will certainly not be cached. */
+    public boolean checkTransaction() {
+        boolean usesCallersConnection = hadBoundConnection && !requiresNew;
+        // A transaction that has run no statement yet has no snapshot, and so is safe. markIfIdle tests and records
+        // that.
+        if (usesCallersConnection && source.markIfIdle(connections.check, cache.group.settings.strict())) {
+            return true;
+        }
+        // An external transaction is one that Spring does not manage.
+        return (!usesCallersConnection || source.mayCacheFromBound(connections.check, true))
+                && !source.isInStaleExternalTransaction();
+    }
+
+    /**
+     * Called before each statement. A connection in a Spring transaction is checked at the commit or the method's end; any other when it is
+     * closed.
+     *
+     * @param isEnlisted whether the connection was already in a transaction when the DataSource returned it
+     */
+    public void onStatement(ValueSource statementSource, Connection connection, boolean isEnlisted) {
+        if (statementSource == source) {
+            queryCount.incrementAndGet();
+            isQuerying = true;
+            if (isEnlisted && enlistedConnections.add(connection) && hasClaim()) {
+                connections.check.markIfIdle(connection);
+            }
+            // Behind a read/write-splitting proxy, this begins a transaction that keeps the statement on the primary.
+            // release() and releaseAll() end it.
+            connections.prepare(connection);
+            mayBeStale |= cache.group.settings.strict() && !source.isDefaultSchema(connection);
+
+            if (isEnlisted || !isInTransaction()) {
+                connectionsToCheck.add(connection);
+            }
+        }
+    }
+
+    /** Records a connection that the load takes beside that of its transaction. */
+    public void addConnectionToCheck(Connection other) {
+        connectionsToCheck.add(other);
+    }
+
+    /** Records a connection whose statements cannot be seen. */
+    public void onUnwatchedConnection() {
+        usedUnwatched = true;
+        mayBeStale |= cache.group.settings.strict();
+    }
+
+    /**
+     * Records that the load used another database. A never-older (strongly consistent) cache detects concurrent writers by their locks in
+     * its own database only, so it cannot cache this value.
+     */
+    public void onOtherDatabase() {
+        onUnwatchedConnection();
+        if (cache.isNeverOlder()) {
+            mayBeStale = true;
+            if (cache.group.shouldLog("other database")) {
+                log.warn(
+                        "A value of the cache {} is not cached, since its load used another database than the cache's."
+                                + " If its rows are there, name that DataSource in {}.data-source",
+                        cache.getName(),
+                        cache.group.propertyPrefix());
+            }
+        }
+    }
+
+    /** How many statements were observed. Thread-safe. */
+    int queryCount() {
+        return queryCount.get();
+    }
+
+    /** Whether the load holds the connection of its last statement. Thread-safe. */
+    boolean isQuerying() {
+        return isQuerying;
+    }
+
+    /**
+     * Whether the application's explicit {@code Cache.put} may store its value. That requires an observed query and no unwatched
+     * connection, unless {@code fill-on-put=any-load} is set.
+     */
+    boolean mayFillOnPut() {
+        if ((queryCount() == 0 || usedUnwatched) && !cache.group.fillsOnPutAfterAnyLoad()) {
+            return false;
+        }
+        cacheable = checkCacheable();
+        connections.releaseAll();
+        return cacheable;
+    }
+
+    boolean hasClaim() {
+        return lookup.mayFill();
+    }
+
+    /** Releases the claim without touching the connections, so any thread may call it. */
+    void releaseClaim() {
+        lookup.close();
+    }
+
+    private boolean isInTransaction() {
+        return TransactionSynchronizationManager.isActualTransactionActive() && source.boundConnection() != null;
+    }
+
+    /** Checks which server answered the method, just before this connection goes back to its pool. */
+    public void onConnectionClosing(Connection connection) {
+        isQuerying = false;
+        if (connectionsToCheck.remove(connection)) {
+            anyConnectionChecked = true;
+            mayBeStale |= !source.mayCacheFrom(connections.check, connection, enlistedConnections.contains(connection));
+        }
+        connections.release(connection);
+    }
+
+    /** Checks a transaction that is about to commit on this thread during the load, since the value may have been read in it. */
+    void onCommit() {
+        boolean isOwnTransaction = requiresNew && source.boundConnection() != boundAtLookup;
+        ownTransactionCommitted |= isOwnTransaction;
+        anyConnectionChecked = true;
+        // A REQUIRES_NEW transaction that has bound no new connection of this database ran elsewhere, and cannot be
+        // checked.
+        mayBeStale |= (requiresNew && !isOwnTransaction)
+                || !source.mayCacheFromBound(connections.check, hadBoundConnection && !isOwnTransaction);
+    }
+
+    /** Prevents caching after a rollback during the load, since the value may contain the rolled-back writes. */
+    void onRollback() {
+        mayBeStale = true;
+    }
+
+    /** Checks the connections of a finished run, and returns whether the method must run again, for example because a replica answered. */
+    boolean needsAnotherRun(boolean failed) {
+        if (cacheable != null) {
+            return false;
+        }
+        cacheable = !failed && checkCacheable();
+        connections.releaseAll();
+        return connections.needsRetry(failed);
+    }
+
+    /** Forgets a run whose answer is not used. */
+    void restart() {
+        connections.restart();
+        cacheable = null;
+        connectionsToCheck.clear();
+        enlistedConnections.clear();
+        anyConnectionChecked = false;
+        ownTransactionCommitted = false;
+        mayBeStale = false;
+    }
+
+    /**
+     * Caches the value if allowed, after the method has returned on the calling thread. {@code synchronizedLoad} stands for {@code sync =
+     * true}.
+     */
+    public void complete(@Nullable Object value, boolean synchronizedLoad) {
+        finish(value, synchronizedLoad, cacheable == null ? checkCacheable() : cacheable);
+    }
+
+    /** Checks every connection, even after one has failed, since the results also decide whether the caller may get the value. */
+    private boolean checkCacheable() {
+        List.copyOf(connectionsToCheck).forEach(this::onConnectionClosing);
+        boolean passed = requiresNew ? ownTransactionCommitted : checkCallersContext();
+        for (Connection held : unwatchedConnections) {
+            passed &= enlistedConnections.contains(held) || checkUnwatched(held);
+        }
+        return passed && !mayBeStale;
+    }
+
+    /**
+     * Checks an unwatched connection, such as that of a request's EntityManager. If no other connection was checked, this one presumably
+     * answered the load. Otherwise avoid querying it, since it may be streaming a long result, and require that no connection is suspected
+     * of leading to a replica.
+     */
+    private boolean checkUnwatched(Connection held) {
+        if (!anyConnectionChecked) {
+            return source.mayCacheFrom(connections.check, held, OpenConnections.isInTransaction(held));
+        }
+        connections.checkIfUnverified(held);
+        // mayKeepWhatWasReadByAnyConnection() is false after any recent sign that reads reach a replica.
+        return !source.hasOtherServers() && source.caches().mayKeepWhatWasReadByAnyConnection();
+    }
+
+    /**
+     * Decides for a method without REQUIRES_NEW. There are three cases: a connection is bound, and is checked now; the load's connections
+     * were checked already; or no query was observed at all.
+     */
+    private boolean checkCallersContext() {
+        boolean hasBoundConnection =
+                hadBoundConnection || (source.supportsServerCheck() && source.boundConnection() != null);
+        if (hasBoundConnection) {
+            return source.mayCacheFromBound(connections.check, hadBoundConnection);
+        }
+        if (anyConnectionChecked) {
+            return !(cache.group.settings.strict() && source.isInUnrelatedTransaction());
+        }
+        return !mayBeStale
+                && !source.isInUnrelatedTransaction()
+                && (unwatchedConnections.isEmpty()
+                        ? mayCacheUnobservedLoad()
+                        : source.caches().mayKeepWhatWasReadByAnyConnection());
+    }
+
+    private boolean mayCacheUnobservedLoad() {
+        boolean strict = cache.group.settings.strict();
+        if ((strict || source.supportsServerCheck()) && cache.group.shouldLog("unseen load")) {
+            log.warn(
+                    "Lockstep saw no query in a load of the cache {}, so it cannot tell whether the value is current. {} {}.strict=true."
+                            + " To have a load checked, query on the calling thread, by JdbcTemplate, JPA, MyBatis or in a @Transactional method."
+                            + " If the values are in no database, use an ordinary cache: @CachePut stores nothing in a database cache",
+                    cache.getName(),
+                    strict ? "Such values are not cached, because of" : "Such values are cached, unless you set",
+                    cache.group.propertyPrefix());
+        }
+        return !strict && source.caches().mayKeepWhatWasReadByAnyConnection();
+    }
+
+    /** Caches the value if allowed, after the method has finished on another thread, whose queries could not be observed. */
+    public void completeAsync(@Nullable Object value) {
+        boolean callersTransactionFailedCheck = hadBoundConnection && !requiresNew && Boolean.FALSE.equals(cacheable);
+        finish(
+                value,
+                false,
+                !mayBeStale
+                        && !callersTransactionFailedCheck
+                        && !source.routesReadsToReplicas()
+                        && mayCacheUnobservedLoad());
+    }
+
+    private void finish(@Nullable Object value, boolean synchronizedLoad, boolean shouldCache) {
+        try (lookup) {
+            if (shouldCache && lookup.mayFill()) {
+                lookup.fill(value, cache.expiryOf(key, value, synchronizedLoad));
+            }
+        }
+    }
+
+    /** Releases the claim without a value. */
+    public void abandon() {
+        connections.releaseAll();
+        lookup.close();
+    }
+}

@@ -1,0 +1,166 @@
+package dev.lockstep.spring.internal.report;
+
+import dev.lockstep.spring.LockstepConnectionFactory;
+import dev.lockstep.spring.LockstepProperties;
+import dev.lockstep.spring.internal.ForeignVariableBindHandler;
+import dev.lockstep.spring.internal.config.ClientProperties;
+import dev.lockstep.spring.internal.config.RedissonConfiguration;
+import dev.lockstep.topology.Deployment;
+import io.lettuce.core.ClientOptions;
+import io.lettuce.core.RedisURI;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.boot.context.properties.bind.BindHandler;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.bind.BoundPropertiesTrackingBindHandler;
+import org.springframework.core.env.Environment;
+import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
+import org.springframework.util.StringUtils;
+
+/** Finds the {@code lockstep.*} and {@code spring.data.redis.*} properties and the Lettuce options that are set but have no effect. */
+public final class IgnoredSettings {
+
+    private static final Logger log = LoggerFactory.getLogger(IgnoredSettings.class);
+
+    private static final String PREFIX = "spring.data.redis.";
+    private static final String TIMEOUT_PROPERTY = PREFIX + "timeout";
+    private static final String FAIL_FAST_ADVICE =
+            "To let one use of Redis fail fast, name the prefix of its keys, as in lockstep.key-timeout.[request_rate_limiter]=300ms";
+    public static final List<String> IGNORED_PROPERTIES = List.of(
+            "lettuce.pool.max-idle",
+            "lettuce.pool.min-idle",
+            "lettuce.pool.max-wait",
+            "lettuce.pool.time-between-eviction-runs",
+            "lettuce.shutdown-timeout",
+            "lettuce.cluster.refresh.adaptive",
+            "lettuce.cluster.refresh.dynamic-refresh-sources",
+            "lettuce.cluster.refresh.period",
+            "cluster.max-redirects",
+            "jedis.pool.enabled",
+            "jedis.pool.max-active",
+            "jedis.pool.max-idle",
+            "jedis.pool.min-idle",
+            "jedis.pool.max-wait",
+            "jedis.pool.time-between-eviction-runs",
+            "ssl.verify-hostname");
+
+    private IgnoredSettings() {}
+
+    /** Maps each property that is set, but has no effect on any of these factories, to the reason. */
+    static Map<String, String> withFactories(
+            List<LockstepConnectionFactory> factories,
+            Environment environment,
+            LockstepProperties lockstepProperties,
+            ClientProperties client) {
+        Map<String, String> ignored = new TreeMap<>();
+        List<String> configured = IGNORED_PROPERTIES.stream()
+                .filter(name -> environment.containsProperty(PREFIX + name))
+                .toList();
+        if (!configured.isEmpty()) {
+            ignored.put(
+                    PREFIX + (configured.size() == 1 ? configured.get(0) : "{" + String.join(", ", configured) + "}"),
+                    "Lockstep has one connection per server and follows slots by itself");
+        }
+        if (environment.containsProperty(TIMEOUT_PROPERTY)) {
+            ignored.put(
+                    TIMEOUT_PROPERTY,
+                    "It does not end calls over Lockstep: lockstep.timeout does, after "
+                            + describeTimeout(
+                                    factories.get(0).internals().deployment().timeout(), client) + ". "
+                            + FAIL_FAST_ADVICE);
+        }
+        if (StringUtils.hasText(client.preferReplicas())
+                && factories.stream().noneMatch(LockstepConnectionFactory::readsFromReplicas)) {
+            ignored.put("lockstep.prefer-replicas", "The primary answers all reads. Set lockstep.view=session");
+        }
+        if (lockstepProperties.durability().timeout() != null
+                && !lockstepProperties.durability().isEnabled()) {
+            ignored.put("lockstep.durability.timeout", "No write waits for replicas. Set lockstep.durability.replicas");
+        }
+        if (client.holdWhenIsolated()
+                && factories.stream()
+                        .noneMatch(factory -> factory.internals().deployment().mode() == Deployment.Mode.SENTINEL)) {
+            ignored.put("lockstep.hold-when-isolated", "It applies only to Sentinel");
+        }
+        return ignored;
+    }
+
+    /** All client properties that are set, for an application in which no factory uses Lockstep. */
+    static Map<String, String> withoutFactory(Environment environment) {
+        Map<String, String> ignored = new TreeMap<>();
+        // Bind the properties only to collect their names. The outer handler skips environment variables that are
+        // meant for other programs.
+        BindHandler tracking = new ForeignVariableBindHandler(new BoundPropertiesTrackingBindHandler(
+                property -> ignored.put(property.getName().toString(), "No connection factory uses Lockstep")));
+        Binder.get(environment).bind("lockstep", Bindable.of(LockstepProperties.class), tracking);
+        Binder.get(environment).bind("lockstep", Bindable.of(ClientProperties.class), tracking);
+        ignored.remove("lockstep.enabled");
+        ignored.remove(RedissonConfiguration.PROPERTY);
+        return ignored;
+    }
+
+    private static String describeTimeout(Duration timeout, ClientProperties client) {
+        return timeout.toMillis() + " ms" + (client.waitForFailover() ? ", or as long as a failover needs" : "");
+    }
+
+    /** Warns about Lettuce options that are meant to make calls fail fast. Lockstep ignores them, and waits for a failover instead. */
+    public static void warnOfOptions(
+            Environment environment,
+            LettuceClientConfiguration client,
+            LockstepProperties lockstepProperties,
+            ClientProperties properties) {
+        String callTimeout = describeTimeout(lockstepProperties.timeout(), properties);
+        List<String> options = new ArrayList<>(
+                client.getClientOptions().map(IgnoredSettings::failFastOptions).orElse(List.of()));
+        Duration propertyTimeout = Binder.get(environment)
+                .bind(TIMEOUT_PROPERTY, Duration.class)
+                .orElse(RedisURI.DEFAULT_TIMEOUT_DURATION);
+        Duration commandTimeout = client.getCommandTimeout();
+        if (!commandTimeout.isZero()
+                && commandTimeout.compareTo(lockstepProperties.timeout()) < 0
+                && properties.maxWaitingThreads() == null) {
+            log.warn(
+                    "During a failover, calls wait for {} instead of the {} ms that Spring is set to, and may take all threads of a web server."
+                            + " Set lockstep.max-waiting-threads=50, or lockstep.timeout={}ms",
+                    callTimeout,
+                    commandTimeout.toMillis(),
+                    commandTimeout.toMillis());
+        }
+        if (!commandTimeout.equals(propertyTimeout)
+                && !commandTimeout.isZero()
+                && commandTimeout.compareTo(lockstepProperties.timeout()) < 0) {
+            options.add("commandTimeout");
+        }
+        if (!options.isEmpty()) {
+            log.warn(
+                    "These options of Lettuce end no call, since Lockstep waits out a failover for up to lockstep.timeout ({}): {}. {}",
+                    callTimeout,
+                    String.join(", ", options),
+                    FAIL_FAST_ADVICE);
+        }
+    }
+
+    private static List<String> failFastOptions(ClientOptions options) {
+        List<String> names = new ArrayList<>();
+        if (options.getDisconnectedBehavior() == ClientOptions.DisconnectedBehavior.REJECT_COMMANDS) {
+            names.add("disconnectedBehavior");
+        }
+        if (!options.isAutoReconnect()) {
+            names.add("autoReconnect");
+        }
+        if (options.getRequestQueueSize() != ClientOptions.DEFAULT_REQUEST_QUEUE_SIZE) {
+            names.add("requestQueueSize (use lockstep.held.calls)");
+        }
+        if (options.getTimeoutOptions().isTimeoutCommands()
+                && !options.getTimeoutOptions().isApplyConnectionTimeout()) {
+            names.add("timeoutOptions");
+        }
+        return names;
+    }
+}

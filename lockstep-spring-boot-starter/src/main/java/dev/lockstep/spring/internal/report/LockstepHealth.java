@@ -1,0 +1,109 @@
+package dev.lockstep.spring.internal.report;
+
+import dev.lockstep.spring.LockstepConnectionFactory;
+import dev.lockstep.spring.internal.EffectiveSettings;
+import dev.lockstep.spring.internal.config.RedissonConfiguration;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.Promise;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.Topology;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.core.NestedExceptionUtils;
+import org.springframework.data.redis.connection.RedisClusterConnection;
+import org.springframework.data.redis.connection.RedisConnection;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
+
+/**
+ * The Redis health of an application. It is derived from the client's state without sending a command, and waits only for an initial
+ * connection in progress. Only factories that do not use Lockstep are pinged.
+ *
+ * @param isUp whether all factories can send commands
+ * @param details the state of each shard, the guarantees that the endpoint cannot provide, and the {@link ConfigurationReport}
+ */
+public record LockstepHealth(boolean isUp, Map<String, String> details) {
+
+    public static LockstepHealth of(ListableBeanFactory beans) {
+        Map<String, RedisConnectionFactory> factories =
+                new LinkedHashMap<>(beans.getBeansOfType(RedisConnectionFactory.class));
+        // Skip a replaced Redisson factory: its replacement reports on the same servers, and a PING would block during
+        // a failover.
+        factories.values().removeIf(factory -> RedissonConfiguration.isReplaced(factory.getClass(), beans));
+        Map<String, String> details = new LinkedHashMap<>();
+        boolean up = true;
+        for (Map.Entry<String, RedisConnectionFactory> entry : factories.entrySet()) {
+            if (entry.getValue() instanceof LockstepConnectionFactory factory) {
+                String prefix = factories.size() == 1 ? "" : entry.getKey() + " ";
+                factory.internals().initialConnection().await();
+                String unavailableReason = factory.lockstep().trouble();
+                Topology topology = factory.lockstep().topology();
+                List<Shard> shards = topology.shards();
+                up &= unavailableReason == null;
+                shards.forEach(shard -> details.put(prefix + shard.name(), describe(shard)));
+                if (shards.isEmpty()) {
+                    details.put(prefix + "primary", "none was found yet");
+                }
+                if (unavailableReason != null) {
+                    details.put(prefix + "trouble", unavailableReason);
+                }
+                // Non-null if sentinels that this process cannot reach may have replaced the primary.
+                String isolation = factory.lockstep().isolation();
+                if (isolation != null) {
+                    details.put(prefix + "isolation", isolation);
+                }
+                if (!topology.unkeptPromises().isEmpty()) {
+                    details.put(prefix + "unkeptPromises", Promise.describe(topology.unkeptPromises()));
+                }
+            } else {
+                String problem = pingFailure(entry.getValue());
+                up &= problem == null;
+                details.put(
+                        factories.size() == 1 ? "server" : entry.getKey(),
+                        (problem == null ? "answers" : problem) + ", without Lockstep");
+            }
+        }
+        beans.getBeanProvider(EffectiveSettings.class).forEach(settings -> details.putAll(settings.healthDetails()));
+        beans.getBean(ConfigurationReport.class)
+                .entries()
+                .forEach((subject, text) -> details.merge(subject, text, ConfigurationReport::join));
+        return new LockstepHealth(up, details);
+    }
+
+    /** Why a factory that does not use Lockstep gets no reply; null if it gets one. */
+    private static @Nullable String pingFailure(RedisConnectionFactory factory) {
+        try (RedisConnection connection = factory.getConnection()) {
+            // Like Spring Boot, use the cluster state instead of PING, since a single node may be down.
+            if (connection instanceof RedisClusterConnection cluster) {
+                String state = cluster.clusterGetClusterInfo().getState();
+                return "ok".equals(state) ? null : "cluster_state is " + state;
+            }
+            connection.ping();
+            return null;
+        } catch (RuntimeException e) {
+            return NestedExceptionUtils.getMostSpecificCause(e).toString();
+        }
+    }
+
+    private static String describe(Shard shard) {
+        Node primary = shard.primary();
+        long reachable = shard.replicas().stream().filter(Node::reachable).count();
+        // Hidden replicas are unreachable from here, but in sync with their primary.
+        long hidden = shard.replicas().stream()
+                .filter(replica -> !replica.reachable() && shard.hasInStep(replica))
+                .count();
+        return (primary == null ? "no primary" : describe(primary))
+                + ", " + reachable + " of " + (shard.replicas().size() - hidden) + " replicas reachable"
+                + (hidden == 0 ? "" : ", " + hidden + " hidden and in step");
+    }
+
+    private static String describe(Node primary) {
+        String name = "primary " + primary.address();
+        if (!primary.reachable()) {
+            return name + " (" + primary.problem() + ")";
+        }
+        return primary.version() == null ? name : name + " " + primary.version();
+    }
+}

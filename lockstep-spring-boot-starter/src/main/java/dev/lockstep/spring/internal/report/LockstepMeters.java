@@ -1,0 +1,73 @@
+package dev.lockstep.spring.internal.report;
+
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.client.LockstepStats;
+import dev.lockstep.spring.LockstepConnectionFactory;
+import io.micrometer.core.instrument.FunctionCounter;
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Tags;
+import io.micrometer.core.instrument.binder.MeterBinder;
+import java.util.List;
+import java.util.function.ToLongFunction;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
+
+/** Publishes the client's statistics as {@code lockstep.*} meters, summed over all connection factories. */
+public final class LockstepMeters implements MeterBinder {
+
+    private final ObjectProvider<RedisConnectionFactory> factories;
+
+    public LockstepMeters(ObjectProvider<RedisConnectionFactory> factories) {
+        this.factories = factories;
+    }
+
+    @Override
+    public void bindTo(MeterRegistry registry) {
+        List<Lockstep> clients = factories.stream()
+                .filter(LockstepConnectionFactory.class::isInstance)
+                .map(factory -> ((LockstepConnectionFactory) factory).lockstep())
+                .toList();
+        if (clients.isEmpty()) {
+            return;
+        }
+        Gauge.builder(
+                        "lockstep.primary.isolated",
+                        () -> clients.stream()
+                                .filter(client -> client.isolation() != null)
+                                .count())
+                .description("Primaries in use that unreachable sentinels may have replaced")
+                .register(registry);
+        Counters counters =
+                new Counters(registry, clients.stream().map(Lockstep::stats).toList());
+        counters.add("reads", Tags.of("copy", "replica"), LockstepStats::replicaReads, "Reads by who answered them");
+        counters.add("reads", Tags.of("copy", "primary"), LockstepStats::primaryReads, "Reads by who answered them");
+        counters.add(
+                "stale.prevented", LockstepStats::staleAnswersPrevented, "Answers older than promised, thrown away");
+        counters.add("calls.held", LockstepStats::callsHeld, "Calls that waited for a primary");
+        counters.add("calls.rejected", LockstepStats::callsRejected, "Calls that failed as too many threads waited");
+        counters.add("calls.retried", LockstepStats::callsRetried, "Calls sent again, or elsewhere");
+        counters.add("writes.confirmed", LockstepStats::writesConfirmed, "Writes that enough replicas held in time");
+        counters.add("writes.lost", LockstepStats::writesLost, "Acknowledged writes that a failover took back");
+        counters.add("keys.repaired", LockstepStats::keysRepaired, "Keys with lost writes that were removed");
+        counters.add("failovers", LockstepStats::failovers, "Changes of a primary");
+        counters.add("rollbacks", LockstepStats::rollbacks, "Times that a failover took back what a session had seen");
+    }
+
+    private record Counters(MeterRegistry registry, List<LockstepStats> stats) {
+
+        void add(String name, ToLongFunction<LockstepStats> value, String description) {
+            add(name, Tags.empty(), value, description);
+        }
+
+        void add(String name, Tags tags, ToLongFunction<LockstepStats> value, String description) {
+            FunctionCounter.builder(
+                            "lockstep." + name,
+                            stats.get(0), // Micrometer refers to it weakly, so it must live as long as the client
+                            first -> stats.stream().mapToLong(value).sum())
+                    .tags(tags)
+                    .description(description)
+                    .register(registry);
+        }
+    }
+}

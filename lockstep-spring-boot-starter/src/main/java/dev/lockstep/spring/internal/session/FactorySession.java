@@ -1,0 +1,118 @@
+package dev.lockstep.spring.internal.session;
+
+import dev.lockstep.client.Session;
+import dev.lockstep.spring.LockstepConnectionFactory;
+import dev.lockstep.spring.internal.connection.ViewConnections;
+import io.lettuce.core.RedisException;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The read-your-writes session of one HTTP request on one connection factory. It continues from the request's session token, which has one
+ * <em>part</em> per Redis deployment, with the replication positions that the user has seen there.
+ *
+ * <p>Guarded by its {@link RequestSession}, except for {@link #currentPart}.
+ */
+final class FactorySession {
+
+    private static final Logger log = LoggerFactory.getLogger(FactorySession.class);
+
+    private final LockstepConnectionFactory factory;
+    /** Recognizes the token parts that belong to this factory's deployment. */
+    private final TokenPartMatcher matcher;
+
+    private final Session session;
+    private final Set<TokenPart> appliedParts = new HashSet<>();
+    private @Nullable ViewConnections connections;
+    private boolean tokenApplied;
+    private boolean replicasMayAnswer;
+    private volatile boolean positionLookupFailed;
+
+    FactorySession(LockstepConnectionFactory factory) {
+        this.factory = factory;
+        this.matcher = factory.internals().tokenMatcher();
+        // A joined session also sees what the client's shared session has written.
+        this.session = factory.lockstep().newJoinedSession();
+    }
+
+    Session session() {
+        return session;
+    }
+
+    ViewConnections connections() {
+        if (connections == null) {
+            connections = factory.internals().connections(session, replicasMayAnswer);
+        }
+        return connections;
+    }
+
+    boolean isTokenApplied() {
+        return tokenApplied;
+    }
+
+    /**
+     * Makes the session's reads at least as recent as this deployment's parts of the token.
+     *
+     * <p>Reads go to the primary if a part is <em>primary-only</em> (it has no positions), or <em>ambiguous</em> (it may belong to this
+     * deployment, but no factory recognizes it). An ambiguous part is not applied, since another deployment's position would be reported as
+     * data lost in a failover.
+     */
+    void applyToken(Collection<TokenPart> parts, SessionFactories factories) {
+        if (!matcher.isTopologyKnownFor(parts)) {
+            return; // the topology is not known yet; do not wait for it
+        }
+        boolean primaryOnly = false;
+        boolean hasAmbiguousPart = false;
+        for (TokenPart part : parts) {
+            if (matcher.owns(part)) {
+                primaryOnly |= part.isPrimaryOnly();
+                if (appliedParts.add(part)) {
+                    // From now on, the session reads only from servers that have reached these positions. The sender
+                    // may use other names for the deployment and its shard, so they are translated first.
+                    session.continueFrom(TokenCodec.toSessionToken(
+                            matcher.withLocalNames(part).positions()));
+                }
+            } else if (matcher.mayOwn(part) && factories.ownerOf(part) == null) {
+                primaryOnly |= part.isPrimaryOnly();
+                hasAmbiguousPart = true;
+            }
+        }
+        // Ignore an ambiguous part if another part matched and all primaries are reachable, since it is then unlikely
+        // to come from a new primary of this deployment.
+        boolean replicasAllowed =
+                !primaryOnly && (!hasAmbiguousPart || (!appliedParts.isEmpty() && matcher.areAllPrimariesReachable()));
+        if (replicasAllowed != replicasMayAnswer) {
+            replicasMayAnswer = replicasAllowed;
+            connections = null;
+        }
+        tokenApplied = true;
+    }
+
+    /** The parts that this session continues from. */
+    List<TokenPart> appliedParts() {
+        return List.copyOf(appliedParts);
+    }
+
+    /**
+     * The positions that this session has seen; null if none. May wait for a server. After a failure it returns a primary-only part without
+     * waiting.
+     */
+    @Nullable
+    TokenPart currentPart() {
+        if (!positionLookupFailed) {
+            try {
+                var positions = TokenCodec.positions(session.token());
+                return positions.isEmpty() ? null : new TokenPart(matcher.deploymentId(), positions);
+            } catch (RedisException e) {
+                log.debug("What a request has seen is not known yet: {}", e.getMessage());
+                positionLookupFailed = true;
+            }
+        }
+        return TokenPart.primaryOnly(matcher.deploymentId());
+    }
+}

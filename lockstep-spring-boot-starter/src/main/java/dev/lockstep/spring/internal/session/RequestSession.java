@@ -1,0 +1,232 @@
+package dev.lockstep.spring.internal.session;
+
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.client.Session;
+import dev.lockstep.spring.LockstepConnectionFactory;
+import dev.lockstep.spring.internal.connection.ViewConnections;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.reactivestreams.Publisher;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+
+/**
+ * The read-your-writes session of one HTTP request, across all connection factories.
+ *
+ * <p>The request brings a <em>token</em> with one <em>part</em> per Redis deployment: the replication positions that its user has seen
+ * there. Reads use only servers that have reached them. After a write, the response carries an updated token. The <em>main</em> deployment
+ * is that of the primary factory bean; earlier releases of Lockstep understand only its part.
+ *
+ * <p>Costs nothing until the request calls Redis. Thread-safe.
+ */
+public final class RequestSession {
+
+    public static final String HEADER = "Lockstep-Session";
+    static final String COOKIE = "LOCKSTEP";
+
+    /** In the request's attributes, and in Reactor's context. */
+    public static final String KEY = RequestSession.class.getName();
+
+    private static final Logger log = LoggerFactory.getLogger(RequestSession.class);
+    private static final AtomicBoolean LENGTH_WARNING_LOGGED = new AtomicBoolean();
+    private static final ThreadLocal<@Nullable RequestSession> CURRENT = new ThreadLocal<>();
+
+    /** Supplies the application's connection factories, each with a matcher that recognizes ("owns") the token parts of its deployment. */
+    private final Supplier<SessionFactories> factoriesSupplier;
+
+    private final @Nullable String incomingToken;
+    /**
+     * One local session for each Redis client that this request has used. It starts from its deployment's parts, and advances with each
+     * call.
+     */
+    private final Map<Lockstep, FactorySession> sessions = new LinkedHashMap<>();
+
+    /** The parts received from other processes. Those that no local session continues are passed on unchanged. */
+    private final Set<TokenPart> parts = new LinkedHashSet<>();
+
+    private @Nullable SessionFactories factories;
+    /** Whether a service that this request called has returned a token, which it does only after a write. */
+    private boolean downstreamHasWritten;
+
+    private CompletableFuture<?> pendingCalls = CompletableFuture.completedFuture(null);
+
+    /** @param token as the request brought it, from an untrusted source; null if it brought none */
+    public RequestSession(Supplier<SessionFactories> factoriesSupplier, @Nullable String token) {
+        this.factoriesSupplier = factoriesSupplier;
+        this.incomingToken = token;
+    }
+
+    /** On first use, finds the factories and parses the request's token. */
+    private synchronized SessionFactories ensureInitialized() {
+        if (factories == null) {
+            factories = factoriesSupplier.get();
+            parts.addAll(parseToken(incomingToken, factories));
+        }
+        return factories;
+    }
+
+    /**
+     * Splits a token into its parts; empty if it is missing or invalid. A part without a deployment ID comes from a sender that tracked
+     * only one factory, and is assigned to this application's deployments here.
+     */
+    private static List<TokenPart> parseToken(@Nullable String token, SessionFactories factories) {
+        if (token == null || token.length() > TokenCodec.MAX_LENGTH) {
+            return List.of();
+        }
+        try {
+            return TokenCodec.decode(token).stream()
+                    .flatMap(part -> part.deploymentId().equals(TokenPart.NO_DEPLOYMENT_ID)
+                            ? factories.resolveUnidentified(part).stream()
+                            : Stream.of(part))
+                    .toList();
+        } catch (IllegalArgumentException e) {
+            log.debug("A request brought no session token: {}", e.getMessage());
+            return List.of();
+        }
+    }
+
+    /** The session of this thread's request; null if there is none. */
+    public static @Nullable RequestSession current() {
+        return CURRENT.get();
+    }
+
+    /** Binds the request to this thread until {@link #unbindFromThread}. */
+    public void bindToThread() {
+        CURRENT.set(this);
+    }
+
+    public static void unbindFromThread() {
+        CURRENT.remove();
+    }
+
+    public synchronized Session session(LockstepConnectionFactory factory) {
+        return sessionFor(factory).session();
+    }
+
+    public synchronized ViewConnections connections(LockstepConnectionFactory factory) {
+        return sessionFor(factory).connections();
+    }
+
+    private FactorySession sessionFor(LockstepConnectionFactory factory) {
+        FactorySession session = sessions.computeIfAbsent(factory.lockstep(), any -> new FactorySession(factory));
+        if (!session.isTokenApplied()) {
+            session.applyToken(parts, ensureInitialized());
+        }
+        return session;
+    }
+
+    /** Merges the token that a downstream service returned. */
+    public synchronized void mergeResponseToken(@Nullable String sentToken, @Nullable String receivedToken) {
+        SessionFactories allFactories = ensureInitialized();
+        List<TokenPart> receivedParts = parseToken(receivedToken, allFactories);
+        if (receivedParts.isEmpty()) {
+            return;
+        }
+        // The received parts supersede the sent parts, but not parts that a parallel call has added meanwhile. A
+        // primary-only part (it has no positions, and forces reads to the primary) supersedes nothing.
+        for (TokenPart old : parseToken(sentToken, allFactories)) {
+            if (receivedParts.stream()
+                    .anyMatch(part -> part.deploymentId().equals(old.deploymentId()) && !part.isPrimaryOnly())) {
+                parts.removeIf(old::isEquivalentTo);
+            }
+        }
+        receivedParts.stream()
+                .filter(part -> parts.stream().noneMatch(part::isEquivalentTo))
+                .forEachOrdered(parts::add);
+        downstreamHasWritten = true;
+        sessions.values().forEach(session -> session.applyToken(parts, allFactories));
+        TokenPartMatcher main = allFactories.main();
+        if (main != null && parts.stream().filter(main::owns).count() > 1) {
+            sessionFor(main.factory()); // a local session merges these parts, since earlier releases read only one
+        }
+    }
+
+    /** The current token; null if there is nothing to pass on. May wait for a server. */
+    public @Nullable String token() {
+        TokenPartMatcher main = ensureInitialized().main();
+        List<TokenPart> allParts;
+        Map<FactorySession, List<TokenPart>> appliedBySession = new LinkedHashMap<>();
+        FactorySession mainSession;
+        synchronized (this) {
+            allParts = new ArrayList<>(parts);
+            sessions.values().forEach(session -> appliedBySession.put(session, session.appliedParts()));
+            mainSession = main == null ? null : sessions.get(main.factory().lockstep());
+        }
+        // Not under the lock: currentPart() may wait for a reply, and the I/O thread may need the lock.
+        List<TokenPart> localParts = new ArrayList<>();
+        appliedBySession.forEach((session, applied) -> {
+            TokenPart currentPart = session.currentPart();
+            // Current positions replace the incoming parts that the session started from. If they are unknown
+            // (primary-only), all incoming parts stay. If there are none, only primary-only parts stay.
+            if (currentPart == null || !currentPart.isPrimaryOnly()) {
+                allParts.removeIf(part -> applied.contains(part) && (currentPart != null || !part.isPrimaryOnly()));
+            }
+            if (currentPart != null) {
+                // The main deployment's part goes last; see encode().
+                localParts.add(session == mainSession ? localParts.size() : 0, currentPart);
+            }
+        });
+        allParts.removeAll(localParts);
+        allParts.addAll(localParts);
+        return allParts.isEmpty() ? null : encode(allParts, main);
+    }
+
+    /** The last part of the main deployment is the one that earlier releases will read. */
+    private static String encode(List<TokenPart> allParts, @Nullable TokenPartMatcher main) {
+        TokenPart mainPart = null;
+        for (int i = allParts.size() - 1; main != null && mainPart == null && i >= 0; i--) {
+            if (!allParts.get(i).isPrimaryOnly() && main.owns(allParts.get(i))) {
+                mainPart = main.withLocalNames(allParts.remove(i));
+            }
+        }
+        return TokenCodec.encode(allParts, mainPart, RequestSession::warnOfLengthOnce);
+    }
+
+    private static void warnOfLengthOnce() {
+        if (!LENGTH_WARNING_LOGGED.getAndSet(true)) {
+            log.warn(
+                    "A session token has more shards than fit into {} characters. It leaves out the largest deployments, whose"
+                            + " primaries then answer that user's reads. Make sure that they can take the load",
+                    TokenCodec.MAX_LENGTH);
+        }
+    }
+
+    /** Completes when the request's fire-and-forget Redis calls have ended. */
+    synchronized CompletableFuture<?> pendingCalls() {
+        return pendingCalls;
+    }
+
+    /** Wraps a call so that {@link #pendingCalls} waits for it. */
+    public Publisher<?> trackPending(Publisher<?> call) {
+        CompletableFuture<Void> end = new CompletableFuture<>();
+        synchronized (this) {
+            pendingCalls = pendingCalls.isDone() ? end : CompletableFuture.allOf(pendingCalls, end);
+        }
+        return call instanceof Mono<?> mono
+                ? mono.doFinally(signal -> end.complete(null))
+                : Flux.from(call).doFinally(signal -> end.complete(null));
+    }
+
+    /** The token for the user; null unless something was written. */
+    @Nullable
+    String tokenIfWritten() {
+        return hasWritten() ? token() : null;
+    }
+
+    private synchronized boolean hasWritten() {
+        return downstreamHasWritten
+                || sessions.values().stream()
+                        .anyMatch(factorySession -> factorySession.session().hasWritten());
+    }
+}

@@ -1,0 +1,66 @@
+package dev.lockstep.spring.internal.session;
+
+import dev.lockstep.spring.LockstepConnectionFactory;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
+
+/**
+ * Assigns the parts of a session token to an application's connection factories. A part holds the replication positions that a user has
+ * seen in one Redis deployment.
+ *
+ * @param main the matcher of the only or primary factory; null if there is none that uses Lockstep
+ * @param others the matchers of the other factories
+ */
+public record SessionFactories(@Nullable TokenPartMatcher main, List<TokenPartMatcher> others) {
+
+    /** The factories that exist now. This creates no lazy factory except the main one. */
+    public static SessionFactories of(ConfigurableListableBeanFactory beans) {
+        Object main = beans.getBeanProvider(RedisConnectionFactory.class).getIfUnique();
+        List<TokenPartMatcher> others = new ArrayList<>();
+        for (String name : beans.getBeanNamesForType(RedisConnectionFactory.class)) {
+            if (beans.getSingleton(name) instanceof LockstepConnectionFactory other && other != main) {
+                others.add(other.internals().tokenMatcher());
+            }
+        }
+        return new SessionFactories(
+                main instanceof LockstepConnectionFactory lockstepFactory
+                        ? lockstepFactory.internals().tokenMatcher()
+                        : null,
+                others);
+    }
+
+    /** Null if no factory recognizes the part. */
+    @Nullable
+    TokenPartMatcher ownerOf(TokenPart part) {
+        return main != null && main.owns(part)
+                ? main
+                : others.stream()
+                        .filter(matcher -> matcher.owns(part))
+                        .findFirst()
+                        .orElse(null);
+    }
+
+    /**
+     * Converts a part without a deployment ID into identified parts. Its sender tracked only one factory, but may have written through
+     * others. So each non-main factory that does not own the part gets a primary-only part, which sends its reads to the primary.
+     */
+    List<TokenPart> resolveUnidentified(TokenPart part) {
+        TokenPartMatcher owner = ownerOf(part);
+        if (owner == null && main != null && main.mayOwn(part)) {
+            owner = main;
+        }
+        List<TokenPart> parts = new ArrayList<>();
+        for (TokenPartMatcher other : others) {
+            if (other != owner) {
+                parts.add(TokenPart.primaryOnly(other.deploymentId()));
+            }
+        }
+        if (owner != null) {
+            parts.add(owner.withLocalNames(part));
+        }
+        return parts;
+    }
+}

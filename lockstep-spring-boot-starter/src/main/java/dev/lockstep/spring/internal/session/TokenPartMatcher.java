@@ -1,0 +1,116 @@
+package dev.lockstep.spring.internal.session;
+
+import dev.lockstep.spring.LockstepConnectionFactory;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Shard;
+import java.nio.charset.StandardCharsets;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.springframework.util.DigestUtils;
+
+/**
+ * Recognizes which parts of a session token belong to the Redis deployment of one connection factory. A part holds a deployment ID, and the
+ * replication positions that a user has seen there.
+ */
+public final class TokenPartMatcher {
+    /* The deployment ID is a hash of the mode and primary name, followed by a hash of the configured addresses. Addresses distinguish
+     * deployments and survive failovers, whereas bean names differ between services, and most Sentinel groups are called mymaster. If
+     * another service uses other addresses for the same servers, its parts are matched by replication ID. */
+
+    private static final int MODE_DIGITS = 4;
+    private static final int ADDRESS_DIGITS = 12;
+
+    private final LockstepConnectionFactory factory;
+    private final Deployment deployment;
+    private final String deploymentId;
+
+    public TokenPartMatcher(LockstepConnectionFactory factory) {
+        this.factory = factory;
+        this.deployment = factory.internals().deployment();
+        this.deploymentId = hashPrefix(deployment.mode().name() + deployment.primaryName(), MODE_DIGITS)
+                + hashPrefix(deployment.seeds().stream().sorted().toList().toString(), ADDRESS_DIGITS);
+    }
+
+    private static String hashPrefix(String text, int count) {
+        return DigestUtils.md5DigestAsHex(text.getBytes(StandardCharsets.UTF_8)).substring(0, count);
+    }
+
+    LockstepConnectionFactory factory() {
+        return factory;
+    }
+
+    /** 16 hexadecimal digits, the same in each process that is configured with the same addresses. */
+    String deploymentId() {
+        return deploymentId;
+    }
+
+    boolean owns(TokenPart part) {
+        return part.deploymentId().equals(deploymentId)
+                || shards().stream().anyMatch(shard -> sharesReplicationId(shard, part));
+    }
+
+    /** Whether a position of the part has the primary's current or previous replication ID (its "history" or "parent history"). */
+    private static boolean sharesReplicationId(Shard shard, TokenPart part) {
+        Node primary = shard.primary();
+        ReplicationInfo info = primary == null ? null : primary.info();
+        return info != null
+                && part.positions().values().stream()
+                        .map(Position::history)
+                        .anyMatch(replicationId ->
+                                replicationId.equals(info.position().history())
+                                        || replicationId.equals(info.parentHistory()));
+    }
+
+    /** Whether the part could belong to this deployment, under other addresses and with a replication ID that is not known here. */
+    public boolean mayOwn(TokenPart part) {
+        if (part.deploymentId().equals(TokenPart.NO_DEPLOYMENT_ID)) {
+            return isCluster() ? part.isFromCluster() : part.positions().containsKey(shardName());
+        }
+        // Accept the same mode and primary name. Accept any cluster part too, since another service may configure this
+        // cluster as a standalone server.
+        return part.deploymentId().equals(TokenPart.ALL_DEPLOYMENTS)
+                || part.deploymentId().regionMatches(0, deploymentId, 0, MODE_DIGITS)
+                || (isCluster() && part.isFromCluster());
+    }
+
+    /** Relabels a part of this deployment with this process's deployment ID and shard name. */
+    public TokenPart withLocalNames(TokenPart part) {
+        Map<String, Position> positions = part.positions();
+        return new TokenPart(
+                deploymentId,
+                isCluster() || positions.size() != 1
+                        ? positions
+                        : Map.of(shardName(), positions.values().iterator().next()));
+    }
+
+    /** Whether enough is known to apply these parts. A standalone address may still turn out to be a cluster. */
+    boolean isTopologyKnownFor(Collection<TokenPart> parts) {
+        boolean undecided = factory.internals().mayBeCluster() && !isCluster();
+        return !shards().isEmpty() && !(undecided && parts.stream().anyMatch(TokenPart::isFromCluster));
+    }
+
+    boolean areAllPrimariesReachable() {
+        return shards().stream().map(Shard::primary).allMatch(primary -> primary != null && primary.reachable());
+    }
+
+    private boolean isCluster() {
+        return factory.lockstep().isCluster();
+    }
+
+    private String shardName() {
+        List<Shard> shards = shards();
+        return shards.isEmpty()
+                ? Objects.requireNonNullElse(
+                        deployment.primaryName(), deployment.seeds().get(0).toString())
+                : shards.get(0).name();
+    }
+
+    private List<Shard> shards() {
+        return factory.lockstep().topology().shards();
+    }
+}

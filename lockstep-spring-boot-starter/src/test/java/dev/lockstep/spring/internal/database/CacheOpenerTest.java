@@ -1,0 +1,28 @@
+package dev.lockstep.spring.internal.database;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatRuntimeException;
+
+import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
+import java.util.Iterator;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.springframework.dao.DataAccessResourceFailureException;
+
+class CacheOpenerTest {
+
+    @Test
+    void healthTellsWhyTheLastAttemptHasFailed() {
+        Iterator<RuntimeException> failures = List.of(
+                        new DataAccessResourceFailureException("away"), new IllegalStateException("no publication"))
+                .iterator();
+        CacheOpener cache = new CacheOpener(Level.NEVER_OLDER, () -> {
+            throw failures.next();
+        });
+
+        assertThatRuntimeException().isThrownBy(cache::get);
+        assertThat(cache.describeFollowStatus()).endsWith("its database was away");
+        assertThatRuntimeException().isThrownBy(cache::get);
+        assertThat(cache.describeFollowStatus()).endsWith("its calls fail: no publication");
+    }
+}
