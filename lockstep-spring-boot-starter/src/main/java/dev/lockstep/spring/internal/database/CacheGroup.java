@@ -1,11 +1,14 @@
 package dev.lockstep.spring.internal.database;
 
+import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.FillOnPut;
+import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
 import dev.lockstep.spring.internal.CacheDefinition;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.ExtendedManagers;
 import dev.lockstep.spring.internal.follow.FollowedMethods;
+import dev.lockstep.spring.internal.jdbc.ValueSource;
 import dev.lockstep.spring.internal.key.KeyResolver;
 import java.util.Locale;
 import java.util.Objects;
@@ -56,6 +59,24 @@ public final class CacheGroup {
 
     public String propertyPrefix() {
         return CacheNames.property("lockstep.cache", pattern);
+    }
+
+    public boolean isNeverOlder() {
+        return opener.level() == Level.NEVER_OLDER;
+    }
+
+    public boolean isSoonEqual() {
+        return opener.level() == Level.SOON_EQUAL;
+    }
+
+    /** The underlying cache in Redis, which is opened if necessary. */
+    public ReadThrough<Object, Object> readThrough() {
+        return opener.get().readThrough();
+    }
+
+    /** The database that values are loaded from, which is opened if necessary. */
+    public ValueSource source() {
+        return opener.get().source();
     }
 
     /** The consistency level as it is written in properties, such as {@code never-older}. */

@@ -26,7 +26,7 @@ public final class CacheOpener {
      * @param readThrough the cache in Redis
      * @param source the database that its values are loaded from
      */
-    record OpenCache(ReadThrough<Object, Object> readThrough, ValueSource source) {}
+    public record OpenCache(ReadThrough<Object, Object> readThrough, ValueSource source) {}
 
     /** How long a caller that may hold a connection waits for an attempt, counted from the attempt's start. */
     private static final long OPEN_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -71,8 +71,7 @@ public final class CacheOpener {
     }
 
     /** Like {@link #get}, for readers, which can bypass the cache. A caller that may hold a connection gets null instead of waiting. */
-    @Nullable
-    OpenCache getOrNull() {
+    public @Nullable OpenCache getOrNull() {
         OpenCache cache = opened;
         return cache == null ? await(0) : cache;
     }
@@ -89,7 +88,7 @@ public final class CacheOpener {
     }
 
     /** Completes when the cache is open, or this attempt has failed. */
-    CompletableFuture<OpenCache> openAsync() {
+    public CompletableFuture<OpenCache> openAsync() {
         return getOrStartAttempt().result();
     }
 

@@ -1,14 +1,10 @@
 package dev.lockstep.spring.internal.database;
 
-import dev.lockstep.client.NoPrimaryException;
-import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.Lookup;
 import dev.lockstep.readthrough.ReadThrough;
-import dev.lockstep.spring.database.LockstepDatabaseProperties;
 import dev.lockstep.spring.internal.CacheDefinition;
 import dev.lockstep.spring.internal.ValueLoaders;
-import dev.lockstep.spring.internal.aop.FailureEvictor;
-import dev.lockstep.spring.internal.eviction.Eviction;
+import dev.lockstep.spring.internal.eviction.Evictor;
 import dev.lockstep.spring.internal.eviction.TransactionChanges;
 import dev.lockstep.spring.internal.jdbc.ValueSource;
 import dev.lockstep.spring.internal.key.KeyResolver;
@@ -19,7 +15,6 @@ import dev.lockstep.spring.internal.load.FirstLevelCaches;
 import dev.lockstep.spring.internal.load.ManualLoad;
 import dev.lockstep.spring.internal.load.PendingLoad;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
@@ -28,7 +23,6 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.cache.Cache;
 import org.springframework.cache.support.SimpleValueWrapper;
-import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
@@ -76,24 +70,7 @@ public final class DatabaseCache implements Cache {
 
     @Override
     public Object getNativeCache() {
-        return keyResolver.get().view(readThrough(), keyResolver.get().currentNamespace());
-    }
-
-    public LockstepDatabaseProperties.Level level() {
-        return opener.level();
-    }
-
-    public boolean isNeverOlder() {
-        return level() == LockstepDatabaseProperties.Level.NEVER_OLDER;
-    }
-
-    public ReadThrough<Object, Object> readThrough() {
-        return opener.get().readThrough();
-    }
-
-    /** The database that values are loaded from, with the calling thread's connections and transaction. */
-    public ValueSource source() {
-        return opener.get().source();
+        return keyResolver.get().view(group.readThrough(), keyResolver.get().currentNamespace());
     }
 
     public Duration expiryOf(ResolvedKey key, @Nullable Object value, boolean synchronizedLoad) {
@@ -117,7 +94,7 @@ public final class DatabaseCache implements Cache {
     /** Whether the current transaction has evicted this key. It must then bypass the cache to see its own writes. */
     private boolean isChangedInTransaction(ResolvedKey key) {
         TransactionChanges changes = TransactionChanges.current();
-        return changes != null && changes.has(this, key);
+        return changes != null && changes.has(group, key);
     }
 
     /**
@@ -200,7 +177,7 @@ public final class DatabaseCache implements Cache {
             if (readsLatest) {
                 ManualLoad.begin(load);
             }
-        } else if (lookup.mayFill() || isNeverOlder()) {
+        } else if (lookup.mayFill() || group.isNeverOlder()) {
             call.add(load);
         } else {
             call.runAtEnd(lookup::close); // closing records the load's duration
@@ -319,7 +296,7 @@ public final class DatabaseCache implements Cache {
             }
             completeLoad(call, resolved, value, false);
         } else if (call != null || !new ManualLoad.Put(this, keyResolver.get()).tryFill(key, value)) {
-            requestEviction(key);
+            evict(key);
         }
     }
 
@@ -354,125 +331,11 @@ public final class DatabaseCache implements Cache {
 
     @Override
     public void evict(Object key) {
-        requestEviction(key);
+        Evictor.request(keyResolver.get().eviction(key), key);
     }
 
     @Override
     public void clear() {
-        requestEviction(null);
-    }
-
-    /** @param key null if it is the whole cache */
-    private void requestEviction(@Nullable Object key) {
-        requestEviction(keyResolver.get().eviction(key), key);
-    }
-
-    /** Adds the eviction to the current Spring transaction. Without a transaction it evicts now, or as soon as the cache is open. */
-    public void requestEviction(Eviction eviction, @Nullable Object key) {
-        TransactionChanges changes = TransactionChanges.currentOrRegister();
-        CachedCall call = CachedCall.current();
-        if (call != null && !call.isAsync()) {
-            repeatIfTooEarlyOrLate(call, eviction, changes != null);
-        }
-        if (changes != null) {
-            try {
-                changes.add(this, eviction);
-                // A routing DataSource may run its own transaction, which Spring's commit and rollback do not control.
-                source().evictInExternalTransaction(this, eviction);
-            } catch (DataAccessResourceFailureException e) {
-                changes.failCommit(e);
-                throw e;
-            }
-        } else if (opener.getOrNull() != null) {
-            evictUnlessAlreadyFailed(eviction, key, call);
-        } else {
-            opener.openAsync().thenRun(() -> evictNow(eviction)).whenComplete((done, failure) -> {
-                if (failure != null) {
-                    log.error(
-                            "An entry of the cache {} was not removed, and may be old until it expires", name, failure);
-                }
-            });
-        }
-    }
-
-    /**
-     * Schedules a second eviction for the end of the method, in two cases. Without a transaction, {@code beforeInvocation} evicts before
-     * the method's changes. In a transaction at soon-equal, the eviction waits for the caller's commit, although the method may commit its
-     * own transaction earlier.
-     */
-    private void repeatIfTooEarlyOrLate(CachedCall call, Eviction eviction, boolean inTransaction) {
-        if (inTransaction ? level() != LockstepDatabaseProperties.Level.SOON_EQUAL : call.hasRun()) {
-            return;
-        }
-        call.runAtEnd(() -> {
-            try {
-                if ((!inTransaction || call.hasCommitted()) && opener.getOrNull() != null) {
-                    evictNow(eviction);
-                }
-            } catch (RuntimeException e) {
-                log.error("An entry of the cache {} was not removed, and may be old until it expires", name, e);
-            }
-        });
-    }
-
-    /**
-     * Evicts now, unless the same eviction has just failed this call. {@link FailureEvictor} repeats the evictions of a failed method,
-     * which would wait for Redis a second time.
-     */
-    private void evictUnlessAlreadyFailed(Eviction eviction, @Nullable Object key, @Nullable CachedCall call) {
-        Object id = Arrays.asList(this, key);
-        if (call != null && call.failsBecauseOf(id)) {
-            return;
-        }
-        try {
-            evictNow(eviction);
-        } catch (RuntimeException e) {
-            log.error(
-                    "An entry of the cache {} was not removed, and may be old until it expires. The call fails, but what it has committed stays: {}",
-                    name,
-                    e.toString());
-            if (call != null) {
-                call.onEvictionFailed(id);
-            }
-            if (e instanceof NoPrimaryException) { // its own text says that the call is safe to repeat
-                throw new NoPrimaryException("An entry of the cache " + name
-                        + " was not removed, since Redis had no primary. What the method has committed"
-                        + " stays, so do not repeat it: evict the entry when Redis is back, or let it expire");
-            }
-            throw e;
-        }
-    }
-
-    private void evictNow(Eviction eviction) {
-        // The call returns true if it has locked and evicted the keys in a transaction that Spring does not manage.
-        if (!source().evictInExternalTransaction(this, eviction)) {
-            Changes changes = new Changes();
-            eviction.addTo(changes, readThrough());
-            // Invalidates the keys as changes that are already committed.
-            changes.committed();
-        }
-        if (eviction.plainEviction() != null) {
-            evictPlain(eviction.plainEviction());
-        }
-    }
-
-    /** Warns once that readers may have got an older value between the commit and this change. */
-    public void warnOfLateEviction() {
-        if (level() != LockstepDatabaseProperties.Level.SOON_EQUAL && group.shouldLog("late eviction")) {
-            log.warn(
-                    "The cache {} was changed outside of a transaction of its database, so it evicts only after the commit. If the"
-                            + " process dies in between, the old value stays until it expires. If the rows are in another DataSource, set {}.data-source",
-                    name,
-                    group.propertyPrefix());
-        }
-    }
-
-    /** Removes the entry from Spring's own cache. Instances that do not use the level never-older yet still read that entry. */
-    public void evictPlain(Runnable eviction) {
-        try {
-            eviction.run();
-        } catch (RuntimeException e) {
-            log.error("An entry of the cache {} was not removed, and may be old until it expires", name, e);
-        }
+        Evictor.request(keyResolver.get().eviction(null), null);
     }
 }

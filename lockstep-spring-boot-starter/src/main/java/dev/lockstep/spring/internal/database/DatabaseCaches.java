@@ -291,7 +291,7 @@ public final class DatabaseCaches
         }
         openAll();
         // If the application deletes Spring's usual cache keys by RedisTemplate, turn that into evictions.
-        TemplateDeletions deletions = new TemplateDeletions(groups.values(), managers);
+        TemplateDeletions deletions = new TemplateDeletions(groups.values());
         if (!deletions.isEmpty()) {
             managers.setKeyCommandListener(deletions);
         }

@@ -1,8 +1,5 @@
 package dev.lockstep.spring.internal.eviction;
 
-import dev.lockstep.readthrough.Changes;
-import dev.lockstep.spring.database.LockstepDatabaseProperties;
-import dev.lockstep.spring.internal.database.DatabaseCache;
 import dev.lockstep.spring.internal.jdbc.JdbcSource;
 import dev.lockstep.spring.internal.jdbc.OpenConnections;
 import java.lang.reflect.Method;
@@ -66,38 +63,31 @@ public final class ExternalTransactions implements AutoCloseable {
      * Returns whether the keys are now locked and deleted. If not, the caller evicts them, and this class repeats that after any open
      * transaction.
      */
-    public boolean evict(DatabaseCache cache, Eviction eviction) {
+    public boolean evict(Eviction eviction) {
         List<Connection> transactions = currentTransactions();
         boolean locked = false;
-        if (cache.level() != LockstepDatabaseProperties.Level.SOON_EQUAL) {
+        if (!eviction.group().isSoonEqual()) {
             for (Connection transaction : transactions) {
-                locked |= lock(transaction, cache, eviction);
+                locked |= lock(transaction, eviction);
             }
         }
         if (!locked || eviction.plainEviction() != null) {
-            Eviction unprotected = locked ? onlyOfPlainCache(eviction) : eviction;
-            transactions.forEach(transaction -> postCommitEvictions.add(transaction, cache, unprotected));
+            Eviction unprotected = locked ? eviction.plainPart() : eviction;
+            transactions.forEach(transaction -> postCommitEvictions.add(transaction, unprotected));
         }
         return locked;
     }
 
-    /** The part that evicts from Spring's plain cache of the same name, whose entries no lock protects. */
-    private static Eviction onlyOfPlainCache(Eviction eviction) {
-        return new Eviction(/* namespaces= */ List.of(), /* keys= */ null, eviction.plainEviction());
-    }
-
-    private boolean lock(Connection transaction, DatabaseCache cache, Eviction eviction) {
-        Changes changes = new Changes();
-        eviction.addTo(changes, cache.readThrough());
+    private boolean lock(Connection transaction, Eviction eviction) {
         try {
-            return source.lockAndEvict(transaction, changes);
+            return source.lockAndEvict(transaction, eviction.toChanges());
         } catch (SQLException e) {
-            postCommitEvictions.add(transaction, cache, eviction); // the application may commit all the same
+            postCommitEvictions.add(transaction, eviction); // the application may commit all the same
             if (SQLSTATE_ABORTED.equals(e.getSQLState()) || isLockTableDeniedToOtherSchema(e, transaction)) {
                 return false;
             }
             throw new DataAccessResourceFailureException(
-                    "The cache " + cache.getName() + " could not be prepared for the commit. Roll back: "
+                    "The cache " + eviction.cacheName() + " could not be prepared for the commit. Roll back: "
                             + e.getMessage(),
                     e);
         }

@@ -1,6 +1,5 @@
 package dev.lockstep.spring.internal.eviction;
 
-import dev.lockstep.spring.internal.database.DatabaseCache;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.IdentityHashMap;
@@ -18,13 +17,13 @@ final class RepeatedEvictions implements AutoCloseable {
 
     private final IdentityHashMap<Connection, TransactionChanges> changesByTransaction = new IdentityHashMap<>();
 
-    synchronized void add(Connection transaction, DatabaseCache cache, Eviction eviction) {
+    synchronized void add(Connection transaction, Eviction eviction) {
         if (!changesByTransaction.containsKey(transaction)) {
             schedulePoll(transaction);
         }
         changesByTransaction
                 .computeIfAbsent(transaction, any -> new TransactionChanges())
-                .add(cache, eviction);
+                .add(eviction);
     }
 
     private void schedulePoll(Connection transaction) {

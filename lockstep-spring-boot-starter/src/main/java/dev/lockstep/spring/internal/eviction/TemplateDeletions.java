@@ -1,9 +1,7 @@
 package dev.lockstep.spring.internal.eviction;
 
-import dev.lockstep.spring.internal.ExtendedManagers;
 import dev.lockstep.spring.internal.KeyCommandListener;
 import dev.lockstep.spring.internal.database.CacheGroup;
-import dev.lockstep.spring.internal.database.DatabaseCache;
 import java.nio.charset.StandardCharsets;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -31,14 +29,14 @@ public final class TemplateDeletions implements KeyCommandListener {
     private static final List<String> CACHE_PACKAGES =
             List.of("dev.lockstep.spring.cache.", "org.springframework.data.redis.cache.");
 
-    private final Map<DatabaseCache, String> springPrefixByCache = new LinkedHashMap<>();
+    private final Map<CacheGroup, String> springPrefixByCache = new LinkedHashMap<>();
 
-    public TemplateDeletions(Collection<CacheGroup> groups, ExtendedManagers managers) {
+    public TemplateDeletions(Collection<CacheGroup> groups) {
         for (CacheGroup group : groups) {
             // Null if the cache has no fixed prefix, or uses the same keys as Spring.
             String prefix = group.rootResolver().distinctSpringPrefix();
             if (prefix != null) {
-                springPrefixByCache.put(new DatabaseCache(group, managers.define(group.rootName())), prefix);
+                springPrefixByCache.put(group, prefix);
             }
         }
     }
@@ -97,16 +95,16 @@ public final class TemplateDeletions implements KeyCommandListener {
     }
 
     /** @param keys null for all */
-    private static void evict(DatabaseCache cache, String prefix, @Nullable List<Object> keys, boolean isLookup) {
-        if (isLookup && cache.group.shouldLog("lookup")) {
+    private static void evict(CacheGroup cache, String prefix, @Nullable List<Object> keys, boolean isLookup) {
+        if (isLookup && cache.shouldLog("lookup")) {
             log.warn(
                     "The application looks for Redis keys under {}, but the database cache {} has other keys. In case it means to delete them,"
                             + " each search clears the cache, and each EXISTS or EXPIRE evicts its key. If that is frequent, use the Cache API there, or remove {}",
                     prefix,
-                    cache.getName(),
-                    cache.group.mainSetting());
+                    cache.rootName(),
+                    cache.mainSetting());
         }
-        cache.requestEviction(cache.group.rootResolver().evictionOfDeleted(prefix, keys), keys);
+        Evictor.request(cache.rootResolver().evictionOfDeleted(prefix, keys), keys);
     }
 
     /**

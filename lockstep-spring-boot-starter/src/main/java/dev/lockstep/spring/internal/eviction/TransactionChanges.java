@@ -1,7 +1,7 @@
 package dev.lockstep.spring.internal.eviction;
 
 import dev.lockstep.readthrough.Changes;
-import dev.lockstep.spring.internal.database.DatabaseCache;
+import dev.lockstep.spring.internal.database.CacheGroup;
 import dev.lockstep.spring.internal.jdbc.ValueSource;
 import dev.lockstep.spring.internal.key.ResolvedKey;
 import java.sql.SQLException;
@@ -27,8 +27,10 @@ public final class TransactionChanges implements TransactionSynchronization {
 
     /** The keys to evict, by the database that their caches load from. */
     private final Map<ValueSource, Changes> changesBySource = new LinkedHashMap<>();
-    /** Evictions from Spring's ordinary caches of the same names, which other code may still read. */
-    private final Map<DatabaseCache, Set<Runnable>> plainEvictions = new LinkedHashMap<>();
+    /** The evictions from Spring's ordinary caches of the same names, which other code may still read. */
+    private final Set<Eviction> plainEvictions = new LinkedHashSet<>();
+    /** The group of each changed cache, by the cache's name. */
+    private final Map<String, CacheGroup> groupByCache = new LinkedHashMap<>();
     /** The databases whose evictions were all handled before the commit. */
     private final Set<ValueSource> preparedSources = new HashSet<>();
 
@@ -47,7 +49,7 @@ public final class TransactionChanges implements TransactionSynchronization {
     }
 
     /** The changes of the current transaction; null if there is no transaction. */
-    public static @Nullable TransactionChanges currentOrRegister() {
+    static @Nullable TransactionChanges currentOrRegister() {
         TransactionChanges existing = current();
         if (existing == null
                 && TransactionSynchronizationManager.isSynchronizationActive()
@@ -58,25 +60,26 @@ public final class TransactionChanges implements TransactionSynchronization {
         return existing;
     }
 
-    public void add(DatabaseCache cache, Eviction eviction) {
-        ValueSource source = cache.source();
-        Changes changes = changesBySource.computeIfAbsent(source, any -> new Changes());
-        eviction.addTo(changes, cache.readThrough());
-        Set<Runnable> plain = plainEvictions.computeIfAbsent(cache, any -> new LinkedHashSet<>());
+    void add(Eviction eviction) {
+        ValueSource source = eviction.group().source();
+        eviction.addTo(
+                changesBySource.computeIfAbsent(source, any -> new Changes()),
+                eviction.group().readThrough());
+        groupByCache.put(eviction.cacheName(), eviction.group());
         if (eviction.plainEviction() != null) {
-            plain.add(eviction.plainEviction());
+            plainEvictions.add(eviction.plainPart());
         }
         preparedSources.remove(source);
     }
 
     /** Makes the commit fail because an eviction could not be registered, even if the caller catches that exception. */
-    public void failCommit(RuntimeException cause) {
+    void failCommit(RuntimeException cause) {
         commitFailure = cause;
     }
 
-    public boolean has(DatabaseCache cache, ResolvedKey key) {
-        Changes changes = changesBySource.get(cache.source());
-        return changes != null && changes.has(cache.readThrough().in(key.namespace()), key.structured());
+    public boolean has(CacheGroup group, ResolvedKey key) {
+        Changes changes = changesBySource.get(group.source());
+        return changes != null && changes.has(group.readThrough().in(key.namespace()), key.structured());
     }
 
     /** Locks and evicts the keys of never-older caches, for each database that takes part in this transaction. */
@@ -109,11 +112,20 @@ public final class TransactionChanges implements TransactionSynchronization {
                 log.error("The eviction after a commit failed: {} may show older values until they expire", changes, e);
             }
         });
-        plainEvictions.forEach((cache, evictions) -> {
-            if (status == STATUS_COMMITTED && !preparedSources.contains(cache.source())) {
-                cache.warnOfLateEviction();
-            }
-            evictions.forEach(cache::evictPlain);
-        });
+        if (status == STATUS_COMMITTED) {
+            groupByCache.forEach(this::warnIfEvictedLate);
+        }
+        plainEvictions.forEach(Eviction::evictPlain);
+    }
+
+    /** Warns once that readers may have got an older value between the commit and the eviction. */
+    private void warnIfEvictedLate(String cache, CacheGroup group) {
+        if (!preparedSources.contains(group.source()) && !group.isSoonEqual() && group.shouldLog("late eviction")) {
+            log.warn(
+                    "The cache {} was changed outside of a transaction of its database, so it evicts only after the commit. If the"
+                            + " process dies in between, the old value stays until it expires. If the rows are in another DataSource, set {}.data-source",
+                    cache,
+                    group.propertyPrefix());
+        }
     }
 }

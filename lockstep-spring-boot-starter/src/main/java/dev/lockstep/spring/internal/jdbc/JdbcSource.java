@@ -4,7 +4,6 @@ import dev.lockstep.readthrough.CachedDatabase;
 import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.DatabaseException;
 import dev.lockstep.readthrough.PrimaryCheck;
-import dev.lockstep.spring.internal.database.DatabaseCache;
 import dev.lockstep.spring.internal.eviction.DelayedCommit;
 import dev.lockstep.spring.internal.eviction.Eviction;
 import dev.lockstep.spring.internal.eviction.ExternalTransactions;
@@ -412,8 +411,8 @@ public final class JdbcSource implements ValueSource {
     }
 
     @Override
-    public boolean evictInExternalTransaction(DatabaseCache cache, Eviction eviction) {
-        return externalTransactions.evict(cache, eviction);
+    public boolean evictInExternalTransaction(Eviction eviction) {
+        return externalTransactions.evict(eviction);
     }
 
     @Override

@@ -3,7 +3,6 @@ package dev.lockstep.spring.internal.jdbc;
 import dev.lockstep.readthrough.CachedDatabase;
 import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.PrimaryCheck;
-import dev.lockstep.spring.internal.database.DatabaseCache;
 import dev.lockstep.spring.internal.eviction.Eviction;
 import dev.lockstep.spring.internal.load.FirstLevelCaches;
 import java.sql.Connection;
@@ -82,7 +81,7 @@ public interface ValueSource extends AutoCloseable {
     }
 
     /** Locks and evicts the keys in a transaction that Spring does not manage, and returns whether it did. */
-    default boolean evictInExternalTransaction(DatabaseCache cache, Eviction eviction) {
+    default boolean evictInExternalTransaction(Eviction eviction) {
         return false;
     }
 

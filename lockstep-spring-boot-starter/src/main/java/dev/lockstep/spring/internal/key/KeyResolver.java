@@ -186,7 +186,7 @@ public final class KeyResolver {
     public Eviction evictionOfAllPrefixes() {
         List<Namespace> namespaces = new ArrayList<>(List.of(Namespace.of(allPrefixesNamespace)));
         evictedLayouts.forEach(keyLayout -> namespaces.add(Namespace.of(startupNamespace(keyLayout))));
-        return new Eviction(namespaces, null, null);
+        return new Eviction(group, springFormat.getName(), namespaces, null, null);
     }
 
     /** The calling thread's namespace, or the default one if it has no prefix. */
@@ -236,6 +236,8 @@ public final class KeyResolver {
         boolean isPattern = key != null && springFormat.mayBePattern(key);
         // If the key is a pattern or has no stable text, null keys clear the whole namespaces.
         return new Eviction(
+                group,
+                springFormat.getName(),
                 namespaces,
                 key == null || isPattern || StructuredKey.hasUnstableText(key)
                         ? null
@@ -248,6 +250,8 @@ public final class KeyResolver {
     /** The eviction for keys whose plain entries the application deletes itself; null keys mean all under the prefix. */
     public Eviction evictionOfDeleted(String prefix, @Nullable List<Object> keys) {
         return new Eviction(
+                group,
+                springFormat.getName(),
                 evictedLayouts.stream()
                         .map(keyLayout -> Namespace.of(namespaceNameOf(prefix, keyLayout)))
                         .toList(),

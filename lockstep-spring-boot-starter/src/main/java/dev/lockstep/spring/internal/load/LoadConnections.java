@@ -49,7 +49,7 @@ public final class LoadConnections {
     /** @param requiresNew whether the load suspends the caller's transaction for one of its own */
     LoadConnections(DatabaseCache cache, ValueSource source, boolean requiresNew) {
         this.cache = cache;
-        requiresPrimary = cache.isNeverOlder();
+        requiresPrimary = cache.group.isNeverOlder();
         routed = source.hasOtherServers();
         transaction = requiresNew ? Transaction.OWN : inheritedTransaction();
         boolean acceptsReplicas = routed || !requiresPrimary;
@@ -150,7 +150,7 @@ public final class LoadConnections {
     }
 
     private void countReplicaAnswer() {
-        cache.readThrough().answeredByReplica();
+        cache.group.readThrough().answeredByReplica();
     }
 
     void restart() {

@@ -181,7 +181,7 @@ public final class ManualLoad {
             ResolvedKey resolved = resolver.resolve(key);
             PendingLoad load = ManualLoad.take(cache, resolved);
             try {
-                if (load == null || inTransaction || cache.source().holdsConnection() || !load.mayFillOnPut()) {
+                if (load == null || inTransaction || cache.group.source().holdsConnection() || !load.mayFillOnPut()) {
                     if (cache.group.shouldLog("put")) {
                         log.info(
                                 "A Cache.put on the cache {} evicts its key. It stores a value only outside of a transaction, after its thread has"
@@ -209,7 +209,7 @@ public final class ManualLoad {
          */
         private boolean isAbsentOrEqual(ResolvedKey key, @Nullable Object value) {
             try (Lookup<Object> lookup =
-                    resolver.view(cache.readThrough(), key, null).lookUp(key.structured())) {
+                    resolver.view(cache.group.readThrough(), key, null).lookUp(key.structured())) {
                 // On a miss, mayFill() means that this lookup got the claim, so no other load is running.
                 return lookup.isFound()
                         ? resolver.springFormat().hasSameEncoding(lookup.value(), value)

@@ -145,7 +145,7 @@ public final class PendingLoad {
      */
     public void onOtherDatabase() {
         onUnwatchedConnection();
-        if (cache.isNeverOlder()) {
+        if (cache.group.isNeverOlder()) {
             mayBeStale = true;
             if (cache.group.shouldLog("other database")) {
                 log.warn(

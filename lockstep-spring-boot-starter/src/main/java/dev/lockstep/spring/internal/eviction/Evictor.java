@@ -1,0 +1,102 @@
+package dev.lockstep.spring.internal.eviction;
+
+import dev.lockstep.client.NoPrimaryException;
+import dev.lockstep.spring.internal.database.CacheGroup;
+import dev.lockstep.spring.internal.load.CachedCall;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.dao.DataAccessResourceFailureException;
+
+/** Decides when an eviction runs: with the thread's Spring transaction, at once, or as soon as its cache is open. */
+public final class Evictor {
+
+    private static final Logger log = LoggerFactory.getLogger(Evictor.class);
+
+    private Evictor() {}
+
+    /** @param key the application's key; null for the whole cache */
+    public static void request(Eviction eviction, @Nullable Object key) {
+        CacheGroup group = eviction.group();
+        TransactionChanges changes = TransactionChanges.currentOrRegister();
+        CachedCall call = CachedCall.current();
+        if (call != null && !call.isAsync()) {
+            repeatIfTooEarlyOrLate(call, eviction, changes != null);
+        }
+        if (changes != null) {
+            try {
+                changes.add(eviction);
+                // A routing DataSource may run its own transaction, which Spring's commit and rollback do not control.
+                group.source().evictInExternalTransaction(eviction);
+            } catch (DataAccessResourceFailureException e) {
+                changes.failCommit(e);
+                throw e;
+            }
+        } else if (group.opener.getOrNull() != null) {
+            evictUnlessAlreadyFailed(eviction, key, call);
+        } else {
+            group.opener.openAsync().thenRun(() -> evictNow(eviction)).whenComplete((done, failure) -> {
+                if (failure != null) {
+                    eviction.logFailure(failure);
+                }
+            });
+        }
+    }
+
+    /**
+     * Schedules a second eviction for the end of the method, in two cases. Without a transaction, {@code beforeInvocation} evicts before
+     * the method's changes. In a transaction at soon-equal, the eviction waits for the caller's commit, although the method may commit its
+     * own transaction earlier.
+     */
+    private static void repeatIfTooEarlyOrLate(CachedCall call, Eviction eviction, boolean inTransaction) {
+        if (inTransaction ? !eviction.group().isSoonEqual() : call.hasRun()) {
+            return;
+        }
+        call.runAtEnd(() -> {
+            try {
+                if ((!inTransaction || call.hasCommitted())
+                        && eviction.group().opener.getOrNull() != null) {
+                    evictNow(eviction);
+                }
+            } catch (RuntimeException e) {
+                eviction.logFailure(e);
+            }
+        });
+    }
+
+    /**
+     * Evicts now, unless the same eviction has just failed this call. {@code FailureEvictor} repeats the evictions of a failed method,
+     * which would wait for Redis a second time.
+     */
+    private static void evictUnlessAlreadyFailed(Eviction eviction, @Nullable Object key, @Nullable CachedCall call) {
+        Object id = Arrays.asList(eviction.cacheName(), eviction.namespaces(), key);
+        if (call != null && call.failsBecauseOf(id)) {
+            return;
+        }
+        try {
+            evictNow(eviction);
+        } catch (RuntimeException e) {
+            log.error(
+                    "An entry of the cache {} was not removed, and may be old until it expires. The call fails, but what it has committed stays: {}",
+                    eviction.cacheName(),
+                    e.toString());
+            if (call != null) {
+                call.onEvictionFailed(id);
+            }
+            if (e instanceof NoPrimaryException) { // its own text says that the call is safe to repeat
+                throw new NoPrimaryException("An entry of the cache " + eviction.cacheName()
+                        + " was not removed, since Redis had no primary. What the method has committed"
+                        + " stays, so do not repeat it: evict the entry when Redis is back, or let it expire");
+            }
+            throw e;
+        }
+    }
+
+    private static void evictNow(Eviction eviction) {
+        if (!eviction.group().source().evictInExternalTransaction(eviction)) {
+            eviction.toChanges().committed();
+        }
+        eviction.evictPlain();
+    }
+}
