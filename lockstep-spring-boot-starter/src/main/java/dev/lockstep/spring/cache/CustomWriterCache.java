@@ -150,12 +150,12 @@ final class CustomWriterCache extends LockstepCache {
 
     @Override
     public boolean evictIfPresent(Object key) {
-        boolean[] removed = {false};
-        byte[] redisKey = redisKeyOf(key);
-        Runnable eviction = () -> removed[0] = original.evictIfPresent(key);
-        applyChange(chooseEvictionRoute(key), eviction, () -> outages.write(scope(), redisKey, eviction));
-        evictNear(redisKey);
-        return removed[0];
+        if (chooseEvictionRoute(key) == Route.TRACKED) {
+            return evictBlocking(redisKeyOf(key), CacheCommand.blocking(() -> original.evictIfPresent(key)));
+        }
+        boolean existed = original.evictIfPresent(key);
+        evictAllNear(scope());
+        return existed;
     }
 
     @Override

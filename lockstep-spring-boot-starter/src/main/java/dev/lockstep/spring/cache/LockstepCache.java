@@ -4,6 +4,7 @@ import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.Session;
 import dev.lockstep.client.Tracked;
 import dev.lockstep.spring.LockstepConnectionFactory;
+import dev.lockstep.spring.cache.OutageState.Operation;
 import dev.lockstep.spring.cache.WriterParts.ClearStrategy;
 import dev.lockstep.spring.internal.DeferredEvictions;
 import dev.lockstep.spring.internal.Expiries;
@@ -16,10 +17,10 @@ import java.util.Arrays;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.springframework.cache.support.SimpleValueWrapper;
-import org.springframework.core.NestedExceptionUtils;
 import org.springframework.data.redis.cache.CacheStatisticsCollector;
 import org.springframework.data.redis.cache.RedisCache;
 import org.springframework.data.redis.cache.RedisCacheConfiguration;
@@ -50,7 +51,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
             OutageTracker outages,
             SharedLoads loads) {}
 
-    private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
+    private static final CompletableFuture<@Nullable Void> DONE = CompletableFuture.completedFuture(null);
 
     private static final long DELETE_RETRY_WINDOW_NANOS = Duration.ofSeconds(1).toNanos();
 
@@ -99,30 +100,33 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     @Override
     protected @Nullable Object lookup(Object key) {
         byte[] redisKey = redisKeyOf(key);
-        Object found = find(key, redisKey);
-        if (found == null) {
-            recentMisses.add(redisKey);
-            markDirtyIfNoPrimary(redisKey);
-        }
-        return found;
+        return CacheCommand.resultOf(find(
+                redisKey,
+                this::scope,
+                stored -> stored,
+                session -> CacheCommand.blocking(() -> readFromRedis(key, redisKey, session))));
     }
 
-    private @Nullable Object find(Object key, byte[] redisKey) {
+    /** @param toResult turns a value from this JVM into what {@code fromRedis} would return */
+    private <T> CompletableFuture<@Nullable T> find(
+            byte[] redisKey,
+            Supplier<CacheScope> scope,
+            Function<@Nullable Object, @Nullable T> toResult,
+            Function<@Nullable Session, CacheCommand<T>> fromRedis) {
         PendingChanges.Change change = pendingChanges.find(redisKey);
-        if (change != null) {
-            return countAndDecode(redisKey, change.value());
-        }
         Session session = near == null ? null : context.factory().session();
-        Tracked<NearValue> nearHit = near == null ? null : near.find(redisKey, session);
-        return nearHit != null
-                ? countAndDecode(redisKey, nearHit.value())
-                : outages.read(redisKey, () -> readFromRedis(key, redisKey, session));
-    }
-
-    private void markDirtyIfNoPrimary(byte[] redisKey) {
-        if (outages.lacksPrimary(redisKey)) {
-            outages.onMissWithoutPrimary(scope(), redisKey);
-        }
+        Tracked<NearValue> nearHit = change != null || near == null ? null : near.find(redisKey, session);
+        NearValue local = change != null ? change.value() : nearHit != null ? nearHit.value() : null;
+        CompletableFuture<@Nullable T> result = change != null || nearHit != null
+                ? CompletableFuture.completedFuture(toResult.apply(countAndDecode(redisKey, local)))
+                : outages.read(redisKey, fromRedis.apply(session));
+        return result.thenApply(found -> {
+            if (found == null) {
+                recentMisses.add(redisKey);
+                outages.onMiss(scope, redisKey);
+            }
+            return found;
+        });
     }
 
     private @Nullable Object readFromRedis(Object key, byte[] redisKey, @Nullable Session session) {
@@ -172,33 +176,16 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     @Override
     public CompletableFuture<ValueWrapper> retrieve(Object key) {
         byte[] redisKey = redisKeyOf(key);
-        CacheScope scopeInOutage = outages.lacksPrimary(redisKey) ? scope() : null;
-        return findAsync(key, redisKey).whenComplete((found, failure) -> {
-            if (found == null && failure == null) {
-                recentMisses.add(redisKey);
-                if (scopeInOutage != null) {
-                    outages.onMissWithoutPrimary(scopeInOutage, redisKey);
-                }
-            }
-        });
-    }
-
-    private CompletableFuture<ValueWrapper> findAsync(Object key, byte[] redisKey) {
-        PendingChanges.Change change = pendingChanges.find(redisKey);
-        if (change != null) {
-            return outages.readAsync(
-                    redisKey,
-                    CompletableFuture.completedFuture(toValueWrapper(countAndDecode(redisKey, change.value()))));
-        }
-        Session session = near == null ? null : context.factory().session();
-        Tracked<NearValue> nearHit = near == null ? null : near.find(redisKey, session);
-        if (nearHit != null) {
-            return CompletableFuture.completedFuture(toValueWrapper(countAndDecode(redisKey, nearHit.value())));
-        }
-        if (outages.tryBypassRead(redisKey)) {
-            return CompletableFuture.completedFuture(null);
-        }
-        return outages.readAsync(redisKey, readFromRedisAsync(key, redisKey, session));
+        CacheScope scope = scope();
+        CompletableFuture<@Nullable ValueWrapper> result = find(
+                redisKey,
+                () -> scope,
+                this::toValueWrapper,
+                session -> CacheCommand.async(() -> readFromRedisAsync(key, redisKey, session)));
+        // After a miss the caller loads the value, which must not block an I/O thread.
+        return result.thenCompose(found -> found == null
+                ? CompletableFuture.supplyAsync(() -> null, BlockingThreads.EXECUTOR)
+                : CompletableFuture.completedFuture(found));
     }
 
     private CompletableFuture<@Nullable ValueWrapper> readFromRedisAsync(
@@ -235,16 +222,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
             T value = ValueLoaders.call(key, loader);
             byte[] bytes = encode(value);
             Duration ttl = Expiries.ofSynchronizedLoad(this, key, value);
-            recentMisses.consume(redisKey, false);
-            if (!ticket.isSuperseded() && !trySkipFill(redisKey, bytes)) {
-                outages.fill(scope, redisKey, () -> {
-                    store(redisKey, bytes, ttl);
-                    if (ticket.isSuperseded()) {
-                        remove(redisKey);
-                    }
-                });
-            }
-            evictNear(redisKey); // the near cache may have kept the miss
+            CacheCommand.resultOf(fill(ticket, scope, redisKey, bytes, ttl, true));
             loaded = bytes;
             return value;
         } finally {
@@ -282,20 +260,32 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
                         // The load ended without the caller's context, so its value may be another tenant's.
                         return CompletableFuture.completedFuture(value);
                     }
-                    CacheScope scope = scope();
-                    recentMisses.consume(redisKey, false);
-                    return (ticket.isSuperseded() || trySkipFill(redisKey, bytes)
-                                    ? DONE
-                                    : storeAsync(key, redisKey, preProcessCacheValue(value), bytes))
-                            .thenCompose(done -> ticket.isSuperseded()
-                                    ? outages.writeAsync(scope, redisKey, () -> removeAsync(redisKey))
-                                    : DONE)
-                            .thenApply(done -> {
-                                ticket.complete(bytes);
-                                return value;
-                            });
+                    Duration ttl = Expiries.of(this, key, preProcessCacheValue(value));
+                    return fill(ticket, scope(), redisKey, bytes, ttl, false).thenApply(done -> {
+                        ticket.complete(bytes);
+                        return value;
+                    });
                 })
                 .whenComplete((value, failure) -> ticket.complete(null)); // no effect if already completed
+    }
+
+    /** Stores the value of a synchronized load, unless this JVM changes the key meanwhile. */
+    private CompletableFuture<@Nullable Void> fill(
+            SharedLoads.LoadTicket ticket,
+            CacheScope scope,
+            byte[] redisKey,
+            byte[] bytes,
+            Duration ttl,
+            boolean blocking) {
+        recentMisses.consume(redisKey, false);
+        Operation operation = blocking ? Operation.FILL : Operation.UPDATE;
+        CompletableFuture<?> stored = ticket.isSuperseded() || outages.trySkipFill(scope, redisKey, bytes, mayBlock())
+                ? DONE
+                : outages.write(operation, scope, redisKey, storage(redisKey, bytes, ttl, blocking))
+                        .thenCompose(done -> ticket.isSuperseded()
+                                ? outages.write(operation, scope, redisKey, removal(redisKey, blocking))
+                                : CompletableFuture.completedFuture(null));
+        return stored.thenRun(() -> evictNear(redisKey)); // the near cache may have kept the miss
     }
 
     /** Gets the right to load, or another caller's value. A load without the caller's key prefix is neither cached nor shared. */
@@ -333,34 +323,20 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         byte[] bytes = encode(value);
         supersede(redisKey);
         boolean followsMiss = recentMisses.consume(redisKey, outages.isUnavailable(redisKey));
-        if (followsMiss && trySkipFill(redisKey, bytes)) {
+        CacheScope scope = scope();
+        boolean blocking = mayBlock();
+        if (followsMiss && outages.trySkipFill(scope, redisKey, bytes, blocking)) {
             evictNear(redisKey);
             return;
         }
-        if (mayBlock()) {
-            Duration ttl = Expiries.of(this, key, value);
-            // The miss may have come from a replica while the primary is down. fill() waits only as long as a read.
-            if (followsMiss && context.factory().readsFromReplicas()) {
-                outages.fill(scope(), redisKey, () -> store(redisKey, bytes, ttl));
-            } else {
-                outages.write(scope(), redisKey, () -> store(redisKey, bytes, ttl));
-            }
-        } else {
-            addPending(redisKey, new NearValue(bytes), storeAsync(key, redisKey, value, bytes));
-        }
-        evictNear(redisKey);
-    }
-
-    /**
-     * Returns whether storing a loaded value is skipped because of an outage. A store that waited for the failover could restore a value
-     * that other processes have evicted meanwhile.
-     */
-    private boolean trySkipFill(byte[] redisKey, byte[] bytes) {
-        if (context.factory().readsFromReplicas() && mayBlock() && outages.isOnReplica(redisKey, bytes)) {
-            return true;
-        }
-        markDirtyIfNoPrimary(redisKey);
-        return outages.isUnavailable(redisKey) && outages.deferFill(scope(), redisKey, bytes);
+        // The miss may have come from a replica while the primary is down.
+        boolean isFill = followsMiss && blocking && context.factory().readsFromReplicas();
+        CacheCommand<Void> storage = storage(redisKey, bytes, Expiries.of(this, key, value), blocking);
+        finish(
+                redisKey,
+                bytes,
+                blocking,
+                outages.write(isFill ? Operation.FILL : Operation.UPDATE, scope, redisKey, storage));
     }
 
     private void supersede(byte[] redisKey) {
@@ -368,34 +344,35 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         pendingChanges.supersede(redisKey);
     }
 
-    private void addPending(byte[] redisKey, @Nullable NearValue value, CompletableFuture<?> completion) {
-        if (near != null || context.factory().readsFromReplicas()) { // otherwise reads queue behind the change
-            pendingChanges.add(redisKey, new PendingChanges.Change(value, completion));
+    /**
+     * Makes this JVM's reads see a write, even if it is still in flight.
+     *
+     * @param bytes null for an eviction
+     */
+    private <T> void finish(
+            byte[] redisKey, byte @Nullable [] bytes, boolean blocking, CompletableFuture<@Nullable T> write) {
+        if (blocking) {
+            CacheCommand.resultOf(write);
+        } else if (near != null || context.factory().readsFromReplicas()) { // otherwise reads queue behind the write
+            pendingChanges.add(
+                    redisKey,
+                    new PendingChanges.Change(
+                            bytes == null ? null : new NearValue(bytes), write.thenRun(() -> evictNear(redisKey))));
         }
+        evictNear(redisKey);
     }
 
-    private void store(byte[] redisKey, byte[] bytes, Duration ttl) {
-        try {
-            getCacheWriter().put(getName(), redisKey, bytes, ttl);
-        } catch (RuntimeException e) {
-            // A write that only lacks the replicas' confirmation may count as stored.
-            if (!outages.toleratesUnconfirmed(e)) {
-                throw e;
-            }
-        }
-    }
-
-    private CompletableFuture<Void> storeAsync(Object key, byte[] redisKey, @Nullable Object value, byte[] bytes) {
-        Duration ttl = Expiries.of(this, key, value);
-        return outages.writeAsync(
-                        scope(),
-                        redisKey,
-                        () -> getCacheWriter()
-                                .store(getName(), redisKey, bytes, ttl)
-                                .exceptionallyCompose(failure -> outages.toleratesUnconfirmed(failure)
-                                        ? DONE
-                                        : CompletableFuture.failedFuture(failure)))
-                .thenRun(() -> evictNear(redisKey));
+    private CacheCommand<Void> storage(byte[] redisKey, byte[] bytes, Duration ttl, boolean blocking) {
+        CacheCommand<Void> command = blocking
+                ? CacheCommand.blocking(() -> {
+                    getCacheWriter().put(getName(), redisKey, bytes, ttl);
+                    return null;
+                })
+                : CacheCommand.async(() -> getCacheWriter().store(getName(), redisKey, bytes, ttl));
+        // A write that only lacks the replicas' confirmation may count as stored.
+        return timeout -> command.send(timeout)
+                .exceptionallyCompose(failure ->
+                        outages.toleratesUnconfirmed(failure) ? DONE : CompletableFuture.failedFuture(failure));
     }
 
     @Override
@@ -422,12 +399,8 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
 
     private void evict(CacheScope scope, byte[] redisKey) {
         supersede(redisKey);
-        if (mayBlock()) {
-            outages.write(scope, redisKey, () -> remove(redisKey));
-        } else {
-            addPending(redisKey, null, outages.writeAsync(scope, redisKey, () -> removeAsync(redisKey)));
-        }
-        evictNear(redisKey);
+        boolean blocking = mayBlock();
+        finish(redisKey, null, blocking, outages.write(Operation.UPDATE, scope, redisKey, removal(redisKey, blocking)));
     }
 
     @Override
@@ -448,16 +421,26 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
 
     @Override
     public boolean evictIfPresent(Object key) {
-        boolean[] removed = {false};
         byte[] redisKey = redisKeyOf(key);
         supersede(redisKey);
-        outages.write(scope(), redisKey, () -> removed[0] = remove(redisKey));
-        evictNear(redisKey);
-        return removed[0];
+        return evictBlocking(redisKey, removal(redisKey, true));
     }
 
-    /** Deletes an entry in Redis, and returns whether it existed. */
-    boolean remove(byte[] redisKey) {
+    /** Runs a blocking removal, and returns whether the entry is known to have existed. */
+    boolean evictBlocking(byte[] redisKey, CacheCommand<Boolean> removal) {
+        Boolean existed = CacheCommand.resultOf(outages.write(Operation.UPDATE, scope(), redisKey, removal));
+        evictNear(redisKey);
+        return Boolean.TRUE.equals(existed);
+    }
+
+    /** Deletes an entry in Redis. The result says whether it existed. */
+    CacheCommand<Boolean> removal(byte[] redisKey, boolean blocking) {
+        return blocking
+                ? CacheCommand.blocking(() -> remove(redisKey))
+                : CacheCommand.async(() -> removeAsync(redisKey));
+    }
+
+    private boolean remove(byte[] redisKey) {
         long startNanos = System.nanoTime();
         try {
             return removeOnce(redisKey);
@@ -483,7 +466,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         }
     }
 
-    private CompletableFuture<Void> removeAsync(byte[] redisKey) {
+    private CompletableFuture<@Nullable Boolean> removeAsync(byte[] redisKey) {
         context.statistics().incDeletes(getName());
         ReactiveRedisConnectionFactory factory = context.factory();
         long startNanos = System.nanoTime();
@@ -492,7 +475,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
                 connection -> connection.keyCommands().del(ByteBuffer.wrap(redisKey)),
                 ReactiveRedisConnection::closeLater);
         return removal.onErrorResume(failure -> isRetryable(failure, startNanos), failure -> removal)
-                .then()
+                .map(count -> count > 0)
                 .toFuture();
     }
 
@@ -571,8 +554,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
 
     /** The Redis user's ACL may allow only the commands that Spring uses. */
     private static boolean isForbidden(RuntimeException failure) {
-        String message = String.valueOf(
-                NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
+        String message = OutageTracker.reasonOf(failure);
         return message.contains("NOPERM") || message.contains("ERR unknown command");
     }
 

@@ -2,14 +2,18 @@ package dev.lockstep.spring.cache;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.spring.LockstepConnectionFactory;
+import dev.lockstep.spring.cache.OutageState.Phase;
 import java.nio.ByteBuffer;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.data.redis.connection.RedisConnection;
@@ -58,14 +62,11 @@ final class Outage {
     @GuardedBy("this")
     private final Set<CacheScope> overflowedScopes = new LinkedHashSet<>();
 
-    @GuardedBy("this")
-    private boolean ended;
+    /** Ends only under the lock, so that no key is marked afterwards. */
+    private final AtomicReference<OutageState> state = new AtomicReference<>(OutageState.INITIAL);
 
-    private volatile boolean acceptsWrites;
     private final AtomicInteger readFailures = new AtomicInteger();
     private final AtomicInteger skippedReads = new AtomicInteger();
-    private final AtomicBoolean callFailed = new AtomicBoolean();
-    private final AtomicBoolean writeRefused = new AtomicBoolean();
 
     /**
      * Starts an outage.
@@ -78,36 +79,24 @@ final class Outage {
         this.pendingClears = pendingClears;
     }
 
-    /**
-     * Whether a call has failed in this outage. Until then the outage is known only from the topology, and callers still send writes of
-     * keys that are not dirty.
-     */
-    boolean hasFailedCall() {
-        return callFailed.get();
+    OutageState state() {
+        return Objects.requireNonNull(state.get());
     }
 
-    /** Records a failed call, and returns whether it is the first of this outage. */
-    boolean recordFailedCall() {
-        writeRefused.set(false);
-        return !callFailed.getAndSet(true);
+    /** Changes the state, and returns the previous one. */
+    OutageState transition(UnaryOperator<OutageState> change) {
+        return state.getAndUpdate(change);
     }
 
-    /** Whether the latest failure was a refusal of writes, by a primary that answers reads. */
-    boolean refusesWrites() {
-        return writeRefused.get();
-    }
-
-    /** Returns whether the refusal is news. */
-    boolean recordRefusal() {
-        readFailures.set(0);
-        return !writeRefused.getAndSet(true);
+    private Phase enter(Phase phase) {
+        return transition(before -> before.in(phase)).phase();
     }
 
     void onReadFailed() {
         readFailures.incrementAndGet();
     }
 
-    void onReadSucceeded() {
+    void resetReadFailures() {
         readFailures.set(0);
     }
 
@@ -121,22 +110,19 @@ final class Outage {
         return readFailures.get() < MAX_READ_FAILURES || skippedReads.incrementAndGet() % READS_PER_SAMPLE == 0;
     }
 
-    /** Marks a key for deletion; false if the outage has already ended. */
-    boolean markDirty(CacheScope scope, byte[] key) {
-        return markDirty(scope, key, ALWAYS_DELETE);
-    }
-
     /**
-     * Marks a key for deletion unless Redis holds this value. Every read during the outage loads its value, so deleting all loaded keys
-     * would empty the cache on recovery.
+     * Marks a key for deletion; false if the outage has already ended.
+     *
+     * @param loaded the value with which the key may stay; null for none. Every read during the outage loads its value, so deleting all
+     *     loaded keys would empty the cache on recovery
      */
-    boolean markDirtyUnlessEqual(CacheScope scope, byte[] key, byte[] value) {
-        return markDirty(scope, key, DigestUtils.md5DigestAsHex(value));
+    boolean markDirty(CacheScope scope, byte[] key, byte @Nullable [] loaded) {
+        return markDirty(
+                scope, ByteBuffer.wrap(key), loaded == null ? ALWAYS_DELETE : DigestUtils.md5DigestAsHex(loaded));
     }
 
-    private synchronized boolean markDirty(CacheScope scope, byte[] key, String digest) {
-        ByteBuffer wrappedKey = ByteBuffer.wrap(key);
-        if (ended) {
+    private synchronized boolean markDirty(CacheScope scope, ByteBuffer wrappedKey, String digest) {
+        if (state().phase() == Phase.ENDED) {
             return false;
         }
         if (digestByDirtyKey.size() < MAX_DIRTY_KEYS || digestByDirtyKey.containsKey(wrappedKey)) {
@@ -154,14 +140,6 @@ final class Outage {
     }
 
     /**
-     * Whether the shard is back and its dirty keys are being deleted. Writes then go to the shard again; if they were still marked dirty,
-     * the repair of a busy cache would never end.
-     */
-    boolean acceptsWrites() {
-        return acceptsWrites;
-    }
-
-    /**
      * Deletes all dirty keys. Fails if the shard is unreachable, and may then be called again.
      *
      * @param onOutageResumed runs if the shard fails again after it had accepted writes
@@ -175,10 +153,9 @@ final class Outage {
                     if (outdated.length > 0) {
                         connection.keyCommands().del(outdated);
                     }
-                    acceptsWrites = true;
+                    enter(Phase.REPAIRING);
                 } catch (RuntimeException e) {
-                    if (acceptsWrites) {
-                        acceptsWrites = false;
+                    if (enter(Phase.WAITING) == Phase.REPAIRING) {
                         onOutageResumed.run();
                     }
                     requeue(batch);
@@ -222,7 +199,9 @@ final class Outage {
                 .forEach(entry -> batch.put(entry.getKey(), entry.getValue()));
         batch.keySet().forEach(digestByDirtyKey::remove);
         removing = batch.keySet();
-        ended = batch.isEmpty();
+        if (batch.isEmpty()) {
+            end();
+        }
         return batch;
     }
 
@@ -234,7 +213,7 @@ final class Outage {
         digestByDirtyKey.merge(key, digest, (one, other) -> one.equals(other) ? one : ALWAYS_DELETE);
     }
 
-    synchronized void giveUp() {
-        ended = true;
+    synchronized void end() {
+        enter(Phase.ENDED);
     }
 }

@@ -5,6 +5,8 @@ import dev.lockstep.client.NotSentException;
 import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.RefusedException;
 import dev.lockstep.spring.LockstepConnectionFactory;
+import dev.lockstep.spring.cache.OutageState.Action;
+import dev.lockstep.spring.cache.OutageState.Operation;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
@@ -17,8 +19,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -46,7 +48,7 @@ import reactor.core.scheduler.Schedulers;
  * an outage and marks its key while the topology shows no primary. Otherwise the <em>fill</em> (the write that stores the loaded value)
  * would wait for the failover.
  *
- * <p>A <em>scope</em> is the set of a cache's entries under one key prefix.
+ * <p>{@link OutageState} has the rules. A <em>scope</em> is the set of a cache's entries under one key prefix.
  */
 final class OutageTracker implements AutoCloseable {
 
@@ -86,22 +88,26 @@ final class OutageTracker implements AutoCloseable {
         return bypassedReads.sum();
     }
 
+    private Action decide(Operation operation, byte[] key, @Nullable Outage outage) {
+        boolean clearPending = pendingClears.coversKey(key);
+        if (outage == null) {
+            return OutageState.NONE.decide(operation, false, clearPending, false);
+        }
+        // The key may have been marked while its shard was unknown, or was another.
+        boolean dirty = operation == Operation.READ
+                ? byShard.values().stream().anyMatch(any -> any.isDirty(key))
+                : outage.isDirty(key);
+        return outage.state().decide(operation, dirty, clearPending, factory.readsFromReplicas() && hasReplica(key));
+    }
+
     /** Whether a read of this key must bypass Redis now; counts the read if so. */
     boolean tryBypassRead(byte[] key) {
         Outage outage = outageOf(key);
-        if ((outage == null || mayRead(outage, key)) && !pendingClears.coversKey(key)) {
+        if (decide(Operation.READ, key, outage) != Action.SKIP && (outage == null || outage.allowsRead())) {
             return false;
         }
         bypassedReads.increment();
         return true;
-    }
-
-    private boolean mayRead(Outage outage, byte[] key) {
-        // allowsRead() throttles reads after repeated failures.
-        if (byShard.values().stream().anyMatch(any -> any.isDirty(key)) || !outage.allowsRead()) {
-            return false;
-        }
-        return !outage.hasFailedCall() || outage.refusesWrites() || (factory.readsFromReplicas() && hasReplica(key));
     }
 
     private boolean hasReplica(byte[] key) {
@@ -112,11 +118,8 @@ final class OutageTracker implements AutoCloseable {
                 : shard != null && shard.replicas().stream().anyMatch(Node::reachable);
     }
 
-    /**
-     * Whether outages are tolerated and the key's shard has no usable primary. A miss must then be reported to
-     * {@code onMissWithoutPrimary}.
-     */
-    boolean lacksPrimary(byte[] key) {
+    /** Whether outages are tolerated and the key's shard has no usable primary. */
+    private boolean lacksPrimary(byte[] key) {
         Shard shard = readTimeout == null ? null : ownerOf(key);
         if (shard == null) {
             return false;
@@ -129,32 +132,43 @@ final class OutageTracker implements AutoCloseable {
     }
 
     /** Whether a replica already has a value that was loaded during an outage. Marking its key dirty would make all callers load it. */
-    boolean isOnReplica(byte[] key, byte[] value) {
+    private boolean isOnReplica(byte[] key, byte[] value) {
         Outage outage = outageOf(key);
         if (outage == null || outage.isDirty(key) || !hasReplica(key)) {
             return false;
         }
         try {
-            return Arrays.equals(
-                    value,
-                    onReadSucceeded(
-                            key,
-                            factory.lockstep()
-                                    .session()
-                                    .within(COMPARISON_TIMEOUT)
-                                    .bytes()
-                                    .sync()
-                                    .get(key)));
+            byte[] stored = factory.lockstep()
+                    .session()
+                    .within(COMPARISON_TIMEOUT)
+                    .bytes()
+                    .sync()
+                    .get(key);
+            outage.resetReadFailures();
+            return Arrays.equals(value, stored);
         } catch (RedisException e) {
             return false;
         }
     }
 
-    void onMissWithoutPrimary(CacheScope scope, byte[] key) {
-        Outage outage = getOrStartOutage(key);
-        if (!outage.hasFailedCall()) {
-            outage.markDirty(scope, key);
+    /** Keeps the fill that follows a miss from waiting for a failover. */
+    void onMiss(Supplier<CacheScope> scope, byte[] key) {
+        Outage outage = lacksPrimary(key) ? getOrStartOutage(key) : null;
+        if (outage != null && !outage.state().wasUnreachable()) {
+            outage.markDirty(scope.get(), key, null);
         }
+    }
+
+    /**
+     * Returns whether storing a loaded value is skipped because of an outage. A store that waited for the failover could restore a value
+     * that other processes have evicted meanwhile. The key stays if Redis turns out to have that value.
+     */
+    boolean trySkipFill(CacheScope scope, byte[] key, byte[] value, boolean mayBlock) {
+        if (factory.readsFromReplicas() && mayBlock && isOnReplica(key, value)) {
+            return true;
+        }
+        onMiss(() -> scope, key);
+        return deferOrDecide(Operation.FILL, scope, key, value) == Action.SKIP;
     }
 
     boolean isUnavailable(byte[] key) {
@@ -169,187 +183,107 @@ final class OutageTracker implements AutoCloseable {
         return globalOutage != null ? globalOutage : byShard.get(shardOf(key));
     }
 
-    /** Reads a key; null if its shard cannot be reached. */
-    <T> @Nullable T read(byte[] key, Supplier<@Nullable T> redisRead) {
-        if (readTimeout == null) {
-            return redisRead.get();
-        }
+    /** Reads a key. The result is null if its shard cannot be reached. */
+    <T> CompletableFuture<@Nullable T> read(byte[] key, CacheCommand<T> command) {
         if (tryBypassRead(key)) {
-            return null;
+            return CompletableFuture.completedFuture(null);
         }
-        try {
-            return onReadSucceeded(key, LockstepConnectionFactory.within(readTimeout, redisRead));
-        } catch (RuntimeException e) {
-            onReadFailed(key, e);
-            return null;
-        }
+        return command.send(readTimeout).handle((value, failure) -> {
+            if (failure != null) {
+                onReadFailed(key, CacheCommand.unwrap(failure));
+            } else {
+                Outage outage = outageOf(key);
+                if (outage != null) {
+                    outage.resetReadFailures();
+                }
+            }
+            return value;
+        });
     }
 
-    private <T> @Nullable T onReadSucceeded(byte[] key, @Nullable T value) {
-        Outage outage = outageOf(key);
-        if (outage != null) {
-            outage.onReadSucceeded();
-        }
-        return value;
-    }
-
-    /**
-     * As {@link #read}, for a read that is already in flight. A miss completes on a thread that may block, since the caller then loads the
-     * value.
-     */
-    <T> CompletableFuture<@Nullable T> readAsync(byte[] key, CompletableFuture<@Nullable T> redisRead) {
-        CompletableFuture<@Nullable T> result = readTimeout == null
-                ? redisRead
-                : redisRead
-                        .orTimeout(readTimeout.toMillis(), TimeUnit.MILLISECONDS)
-                        .<@Nullable T>thenApply(value -> onReadSucceeded(key, value))
-                        .exceptionally(failure -> {
-                            onReadFailed(key, unwrap(failure));
-                            return null;
-                        });
-        return result.thenCompose(value -> value == null
-                ? CompletableFuture.supplyAsync(() -> null, BlockingThreads.EXECUTOR)
-                : CompletableFuture.completedFuture(value));
-    }
-
-    /** Records an outage if the failure indicates one and outages are tolerated; otherwise rethrows it. */
-    void onReadFailed(byte[] key, RuntimeException failure) {
-        if (readTimeout == null || !isTemporary(failure)) {
-            throw failure;
-        }
+    private void onReadFailed(byte[] key, RuntimeException failure) {
+        throwUnlessTolerated(failure);
         bypassedReads.increment();
         if (isOutage(failure)) { // otherwise the primary has refused the GETEX of a cache with time-to-idle
-            getOrStartOutage(key, failure).onReadFailed();
+            onUnreachable(key, reasonOf(failure)).onReadFailed();
         }
     }
 
-    /** Changes a key, or marks it dirty during an outage. */
-    void write(CacheScope scope, byte[] key, Runnable change) {
+    /** Changes a key, or marks it dirty during an outage. The result is null then. */
+    <T> CompletableFuture<@Nullable T> write(
+            Operation operation, CacheScope scope, byte[] key, CacheCommand<T> command) {
         int startsBefore = outageStarts.get();
-        if (tryMarkDirty(scope, key)) {
-            return;
+        Action action = deferOrDecide(operation, scope, key, null);
+        if (action == Action.SKIP) {
+            return CompletableFuture.completedFuture(null);
         }
-        try {
-            if (pendingClears.coversKey(key)) {
-                runWithReadTimeout(change); // no read has tested whether the shard is reachable
-            } else {
-                change.run();
+        Thread caller = Thread.currentThread();
+        return command.send(action == Action.SEND ? null : readTimeout).handle((result, failure) -> {
+            if (failure != null) {
+                onWriteFailed(scope, key, CacheCommand.unwrap(failure));
+            } else if (outageStarts.get() != startsBefore) {
+                // An outage began while this write was in flight. A newer write of the key may have been deferred, so
+                // this value must not stay.
+                boolean blocking =
+                        Thread.currentThread() == caller && scope.cache().mayBlock();
+                Executor executor = blocking ? Runnable::run : BlockingThreads.EXECUTOR;
+                executor.execute(() -> CacheCommand.resultOf(
+                        write(Operation.UPDATE, scope, key, scope.cache().removal(key, true))));
             }
-            // An outage began while this write was in flight. A newer write of the key may have been deferred, so this
-            // value must not stay.
-            if (outageStarts.get() != startsBefore && !tryMarkDirty(scope, key)) {
-                scope.cache().remove(key);
-            }
-        } catch (RuntimeException e) {
-            onWriteFailed(scope, key, e);
-        }
+            return result;
+        });
     }
 
-    /** Marks the key dirty if the failure is temporary and outages are tolerated; otherwise rethrows it. */
-    void onWriteFailed(CacheScope scope, byte[] key, RuntimeException failure) {
-        if (readTimeout == null || !isTemporary(failure)) {
-            throw failure;
-        }
+    /** Decides on a write, and marks its key dirty if it is skipped. */
+    private Action deferOrDecide(Operation operation, CacheScope scope, byte[] key, byte @Nullable [] loaded) {
+        Outage outage = outageOf(key);
+        Action action = decide(operation, key, outage);
+        boolean hasEnded = action == Action.SKIP && outage != null && !outage.markDirty(scope, key, loaded);
+        return hasEnded ? decide(operation, key, null) : action;
+    }
+
+    private void onWriteFailed(CacheScope scope, byte[] key, RuntimeException failure) {
+        throwUnlessTolerated(failure);
         Outage outage;
         do {
             // A primary that only refuses writes goes on serving the keys that are not dirty.
-            outage = isOutage(failure) ? getOrStartOutage(key, failure) : getOrStartOutage(key);
-        } while (!outage.markDirty(scope, key) && !closed);
+            outage = isOutage(failure) ? onUnreachable(key, reasonOf(failure)) : getOrStartOutage(key);
+        } while (!outage.markDirty(scope, key, null) && !closed);
         recordIfRefused(shardOf(key), outage, failure);
     }
 
+    private void throwUnlessTolerated(RuntimeException failure) {
+        if (readTimeout == null || !isTemporary(failure)) {
+            throw failure;
+        }
+    }
+
     private static void recordIfRefused(String shard, Outage outage, RuntimeException failure) {
-        if (isRefusal(failure) && outage.recordRefusal()) {
+        if (!isRefusal(failure)) {
+            return;
+        }
+        outage.resetReadFailures();
+        if (!outage.transition(OutageState::afterRefusal).isRefusing()) {
             log.warn(
                     "Caches store nothing and postpone their evictions, since {} refuses writes: {}",
                     describe(shard),
-                    NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
+                    reasonOf(failure));
         }
-    }
-
-    /** As {@link #write}, for a value that was loaded: the caller waits no longer than for a read. */
-    void fill(CacheScope scope, byte[] key, Runnable change) {
-        write(scope, key, () -> runWithReadTimeout(change));
-    }
-
-    private void runWithReadTimeout(Runnable change) {
-        if (readTimeout == null) {
-            change.run();
-        } else {
-            LockstepConnectionFactory.within(readTimeout, () -> {
-                change.run();
-                return null;
-            });
-        }
-    }
-
-    /** As {@link #write}, for a change that the caller does not wait for. */
-    CompletableFuture<Void> writeAsync(CacheScope scope, byte[] key, Supplier<CompletableFuture<Void>> change) {
-        int startsBefore = outageStarts.get();
-        if (tryMarkDirty(scope, key)) {
-            return CompletableFuture.completedFuture(null);
-        }
-        CompletableFuture<Void> changed = change.get();
-        if (readTimeout != null && pendingClears.coversKey(key)) {
-            changed = changed.copy().orTimeout(readTimeout.toMillis(), TimeUnit.MILLISECONDS);
-        }
-        return changed.exceptionally(failure -> {
-                    onWriteFailed(scope, key, unwrap(failure));
-                    return null;
-                })
-                .thenRun(() -> {
-                    if (outageStarts.get() != startsBefore) {
-                        BlockingThreads.EXECUTOR.execute(
-                                () -> write(scope, key, () -> scope.cache().remove(key)));
-                    }
-                });
-    }
-
-    private static RuntimeException unwrap(Throwable failure) {
-        Throwable cause =
-                failure instanceof CompletionException && failure.getCause() != null ? failure.getCause() : failure;
-        return cause instanceof RuntimeException unchecked ? unchecked : new CompletionException(cause);
-    }
-
-    /** Marks the key dirty if its writes are deferred now, and returns whether it did. */
-    private boolean tryMarkDirty(CacheScope scope, byte[] key) {
-        Outage outage = outageDeferringWrites(key);
-        return outage != null && outage.markDirty(scope, key);
-    }
-
-    /** As {@link #tryMarkDirty}, for a loaded value. The key stays if Redis turns out to have that value. */
-    boolean deferFill(CacheScope scope, byte[] key, byte[] value) {
-        Outage outage = outageDeferringWrites(key);
-        return outage != null && outage.markDirtyUnlessEqual(scope, key, value);
-    }
-
-    /**
-     * The outage that defers writes of this key; null if they should be sent. Until a call has failed, only dirty keys are deferred. Once
-     * the repair has reached the shard ({@code acceptsWrites}), none are.
-     */
-    private @Nullable Outage outageDeferringWrites(byte[] key) {
-        Outage outage = outageOf(key);
-        return outage != null
-                        && !outage.acceptsWrites()
-                        && (outage.hasFailedCall() || outage.refusesWrites() || outage.isDirty(key))
-                ? outage
-                : null;
     }
 
     /** Clears a cache's entries under one prefix, now or as soon as all shards are reachable. */
     void clear(CacheScope scope) {
-        if (byShard.values().stream().noneMatch(Outage::hasFailedCall) && !pendingClears.has(scope)) {
+        if (byShard.values().stream().noneMatch(outage -> outage.state().wasUnreachable())
+                && !pendingClears.has(scope)) {
             try {
                 scope.cache().removeAll(scope);
                 return;
             } catch (RuntimeException e) {
-                if (readTimeout == null || !isTemporary(e)) {
-                    throw e;
-                }
+                throwUnlessTolerated(e);
                 log.warn(
                         "The cache {} does without Redis until it can be emptied; its values are loaded. {}",
                         scope.cache().getName(),
-                        NestedExceptionUtils.getMostSpecificCause(e).getMessage());
+                        reasonOf(e));
             }
         }
         pendingClears.checkCapacity(scope);
@@ -373,15 +307,15 @@ final class OutageTracker implements AutoCloseable {
         return outage;
     }
 
-    private Outage getOrStartOutage(byte[] key, RuntimeException failure) {
+    private Outage onUnreachable(byte[] key, String reason) {
         Outage outage = getOrStartOutage(key);
-        if (outage.recordFailedCall()) {
+        if (!outage.transition(OutageState::afterNoAnswer).wasUnreachable()) {
             outageStarts.incrementAndGet();
             log.warn(
                     "Caches do without {} until it can be reached; their values are loaded{}. {}",
                     describe(shardOf(key)),
                     factory.readsFromReplicas() ? " unless a replica has them" : "",
-                    NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
+                    reason);
         }
         return outage;
     }
@@ -410,10 +344,10 @@ final class OutageTracker implements AutoCloseable {
                     "Lockstep cannot remove the entries that changed while Redis was away, so readers"
                             + " may get old values",
                     e);
-            outage.giveUp();
+            outage.end();
         }
         byShard.remove(shard, outage);
-        if (outage.hasFailedCall()) {
+        if (outage.state().wasUnreachable()) {
             log.info("Caches use {} again", describe(shard));
         }
     }
@@ -444,14 +378,17 @@ final class OutageTracker implements AutoCloseable {
         return false;
     }
 
+    static String reasonOf(Throwable failure) {
+        return String.valueOf(NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
+    }
+
     private static boolean isTemporary(Throwable failure) {
         return isOutage(failure) || isRefusal(failure);
     }
 
     /** Whether the primary refuses all writes, as it does after a failover until {@code min-replicas-to-write} have connected. */
     private static boolean isRefusal(Throwable failure) {
-        String reply = String.valueOf(
-                NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
+        String reply = reasonOf(failure);
         return reply.startsWith("NOREPLICAS ") || reply.startsWith("MISCONF ");
     }
 
