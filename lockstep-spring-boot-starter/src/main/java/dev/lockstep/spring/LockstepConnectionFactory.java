@@ -3,6 +3,7 @@ package dev.lockstep.spring;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.client.Session;
+import dev.lockstep.client.View;
 import dev.lockstep.spring.internal.FactoryInternals;
 import dev.lockstep.spring.internal.KeyCommandListener;
 import dev.lockstep.spring.internal.WriterProbe;
@@ -329,6 +330,12 @@ public class LockstepConnectionFactory extends FactorySettings {
         @Override
         public Deployment deployment() {
             return deployment;
+        }
+
+        @Override
+        public View<String, String> primary() {
+            Duration time = TIMEOUT_OVERRIDE.get();
+            return time == null ? lockstep.primary() : lockstep.primary().within(time);
         }
 
         @Override

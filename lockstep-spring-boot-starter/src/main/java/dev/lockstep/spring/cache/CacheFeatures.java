@@ -96,7 +96,8 @@ final class CacheFeatures implements AutoCloseable {
         FactoryState state = stateByFactory.computeIfAbsent(
                 factory,
                 any -> new FactoryState(
-                        new OutageTracker(factory, readTimeout),
+                        new OutageTracker(
+                                factory, readTimeout, properties.caching().deferEvictions()),
                         new SharedLoads(new LoadClaims(
                                 factory.lockstep(),
                                 withReadTimeout(factory.lockstep().primary()),

@@ -518,7 +518,16 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         }
     }
 
-    void removeAll(CacheScope scope) {
+    /** @param timeout of each command; null for that of the client */
+    void removeAll(CacheScope scope, @Nullable Duration timeout) {
+        CacheCommand.resultOf(CacheCommand.<Void>blocking(() -> {
+                    removeAll(scope);
+                    return null;
+                })
+                .send(timeout));
+    }
+
+    private void removeAll(CacheScope scope) {
         if (context.clearStrategy() != ClearStrategy.KEYS) {
             // Runs the writer's own clear() on the pattern that the scope has captured.
             new PinnedKeyCache(this, scope.patternBytes()).clear();

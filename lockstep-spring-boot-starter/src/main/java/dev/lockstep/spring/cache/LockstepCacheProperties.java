@@ -57,12 +57,20 @@ public record LockstepCacheProperties(
      * @param timeout How long a read waits for Redis before the value is loaded. Once that has happened, further ones do not wait
      *     until Redis is back.
      * @param allManagers Whether this also applies to the caches of the application's own cache managers that no property names.
+     * @param deferEvictions Whether an eviction or a put, too, waits for Redis only for that time, instead of waiting out a failover.
+     *     Its entry is then deleted when Redis is back.
      */
     public record Caching(
             @DefaultValue("true") boolean enabled,
             @DefaultValue("load") OnFailure onFailure,
             @DefaultValue("2s") Duration timeout,
-            @DefaultValue("false") boolean allManagers) {
+            @DefaultValue("false") boolean allManagers,
+            @DefaultValue("false") boolean deferEvictions) {
+
+        /** Lets evictions wait out a failover. */
+        public Caching(boolean enabled, OnFailure onFailure, Duration timeout, boolean allManagers) {
+            this(enabled, onFailure, timeout, allManagers, false);
+        }
 
         /** Leaves the application's own cache managers out. */
         public Caching(boolean enabled, OnFailure onFailure, Duration timeout) {

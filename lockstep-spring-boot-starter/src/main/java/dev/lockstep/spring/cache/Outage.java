@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.cache.OutageState.Phase;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -44,6 +45,7 @@ final class Outage {
 
     private final LockstepConnectionFactory factory;
     private final byte[] probeKey;
+    private final long startNanos = System.nanoTime();
     /** Clears whole scopes in the background, with retries. */
     private final PendingClears pendingClears;
 
@@ -77,6 +79,14 @@ final class Outage {
         this.factory = factory;
         this.probeKey = probeKey;
         this.pendingClears = pendingClears;
+    }
+
+    byte[] probeKey() {
+        return probeKey;
+    }
+
+    Duration age() {
+        return Duration.ofNanos(System.nanoTime() - startNanos);
     }
 
     OutageState state() {

@@ -13,7 +13,7 @@ record OutageState(Cause cause, Phase phase) {
         NONE,
         /** Only the topology shows the outage. Writes still wait for the failover, so that other processes see them when they return. */
         NO_PRIMARY,
-        /** A call got no answer. */
+        /** A call got no answer, or the topology has shown no primary for as long as a read would have waited. */
         UNREACHABLE,
         /** The primary answers reads, but refuses writes. */
         REFUSING,
@@ -32,7 +32,7 @@ record OutageState(Cause cause, Phase phase) {
         READ,
         /** A write that stores a loaded value, and that nobody relies on. */
         FILL,
-        /** An eviction, or any other put. */
+        /** An eviction, or any other put. It waits for a failover, unless the application prefers to defer it. */
         UPDATE
     }
 

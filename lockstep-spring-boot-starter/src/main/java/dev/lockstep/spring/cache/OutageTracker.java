@@ -44,9 +44,9 @@ import reactor.core.scheduler.Schedulers;
  *   <li>A background <em>repair</em> deletes the dirty keys once the shard is back, and then ends the outage.
  * </ol>
  *
- * <p>If the application reads from replicas, they keep serving the keys that are not dirty, so no read fails. Therefore a miss also starts
- * an outage and marks its key while the topology shows no primary. Otherwise the <em>fill</em> (the write that stores the loaded value)
- * would wait for the failover.
+ * <p>If the application reads from replicas, they keep serving the keys that are not dirty, so no read fails. Therefore any call starts an
+ * outage while the topology shows no primary, and the shard counts as unreachable once that has lasted for the read timeout. Until then a
+ * miss marks its key, or the <em>fill</em> (the write that stores the loaded value) would wait for the failover.
  *
  * <p>{@link OutageState} has the rules. A <em>scope</em> is the set of a cache's entries under one key prefix.
  */
@@ -61,6 +61,7 @@ final class OutageTracker implements AutoCloseable {
 
     private final LockstepConnectionFactory factory;
     private final @Nullable Duration readTimeout;
+    private final @Nullable Duration updateTimeout;
     private final Map<String, Outage> byShard = new ConcurrentHashMap<>();
     /** Incremented whenever writes start to be deferred, so that a write can detect that this happened while it was in flight. */
     private final AtomicInteger outageStarts = new AtomicInteger();
@@ -76,10 +77,12 @@ final class OutageTracker implements AutoCloseable {
      * Creates a tracker for the caches of one connection factory.
      *
      * @param readTimeout how long a read waits before it counts as a miss; null if outages are not tolerated, so that calls fail
+     * @param defersEvictions whether an update, too, waits only that long
      */
-    OutageTracker(LockstepConnectionFactory factory, @Nullable Duration readTimeout) {
+    OutageTracker(LockstepConnectionFactory factory, @Nullable Duration readTimeout, boolean defersEvictions) {
         this.factory = factory;
         this.readTimeout = readTimeout;
+        this.updateTimeout = defersEvictions ? readTimeout : null;
         this.pendingClears = new PendingClears(factory);
     }
 
@@ -102,7 +105,7 @@ final class OutageTracker implements AutoCloseable {
 
     /** Whether a read of this key must bypass Redis now; counts the read if so. */
     boolean tryBypassRead(byte[] key) {
-        Outage outage = outageOf(key);
+        Outage outage = observe(key);
         if (decide(Operation.READ, key, outage) != Action.SKIP && (outage == null || outage.allowsRead())) {
             return false;
         }
@@ -175,6 +178,11 @@ final class OutageTracker implements AutoCloseable {
         return outageOf(key) != null || pendingClears.coversKey(key);
     }
 
+    /** The outage of the key's shard, which begins now if the topology shows one. */
+    private @Nullable Outage observe(byte[] key) {
+        return lacksPrimary(key) ? getOrStartOutage(key) : outageOf(key);
+    }
+
     private @Nullable Outage outageOf(byte[] key) {
         if (byShard.isEmpty()) {
             return null;
@@ -218,7 +226,7 @@ final class OutageTracker implements AutoCloseable {
             return CompletableFuture.completedFuture(null);
         }
         Thread caller = Thread.currentThread();
-        return command.send(action == Action.SEND ? null : readTimeout).handle((result, failure) -> {
+        return command.send(action == Action.SEND ? updateTimeout : readTimeout).handle((result, failure) -> {
             if (failure != null) {
                 onWriteFailed(scope, key, CacheCommand.unwrap(failure));
             } else if (outageStarts.get() != startsBefore) {
@@ -236,7 +244,7 @@ final class OutageTracker implements AutoCloseable {
 
     /** Decides on a write, and marks its key dirty if it is skipped. */
     private Action deferOrDecide(Operation operation, CacheScope scope, byte[] key, byte @Nullable [] loaded) {
-        Outage outage = outageOf(key);
+        Outage outage = observe(key);
         Action action = decide(operation, key, outage);
         boolean hasEnded = action == Action.SKIP && outage != null && !outage.markDirty(scope, key, loaded);
         return hasEnded ? decide(operation, key, null) : action;
@@ -276,7 +284,7 @@ final class OutageTracker implements AutoCloseable {
         if (byShard.values().stream().noneMatch(outage -> outage.state().wasUnreachable())
                 && !pendingClears.has(scope)) {
             try {
-                scope.cache().removeAll(scope);
+                scope.cache().removeAll(scope, updateTimeout);
                 return;
             } catch (RuntimeException e) {
                 throwUnlessTolerated(e);
@@ -330,6 +338,13 @@ final class OutageTracker implements AutoCloseable {
 
     private void tryRepair(String shard, Outage outage) {
         if (closed) {
+            return;
+        }
+        if (lacksPrimary(outage.probeKey())) { // a replica would answer the probe, and so end the outage
+            if (readTimeout != null && outage.age().compareTo(readTimeout) >= 0) {
+                onUnreachable(outage.probeKey(), "It has had no primary for " + readTimeout.toMillis() + " ms");
+            }
+            scheduleRepair(shard, outage);
             return;
         }
         try {

@@ -61,7 +61,7 @@ final class ScanRemoval {
         boolean first = cursor == ScanCursor.INITIAL;
         KeyScanCursor<byte[]> page;
         try {
-            page = factory.lockstep().primary().bytes().sync().scan(cursor, scanArgs);
+            page = factory.internals().primary().bytes().sync().scan(cursor, scanArgs);
         } catch (NotSentException e) {
             if (first || !hasAllPrimaries()) {
                 throw e;

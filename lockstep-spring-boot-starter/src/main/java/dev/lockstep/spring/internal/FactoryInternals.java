@@ -1,6 +1,7 @@
 package dev.lockstep.spring.internal;
 
 import dev.lockstep.client.Session;
+import dev.lockstep.client.View;
 import dev.lockstep.spring.internal.connection.InitialConnection;
 import dev.lockstep.spring.internal.connection.ViewConnections;
 import dev.lockstep.spring.internal.session.TokenPartMatcher;
@@ -10,6 +11,9 @@ import dev.lockstep.topology.Deployment;
 public interface FactoryInternals {
 
     Deployment deployment();
+
+    /** The view of the primaries, with any timeout that {@code LockstepConnectionFactory.within} has set for this thread. */
+    View<String, String> primary();
 
     InitialConnection initialConnection();
 

@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -32,31 +33,34 @@ class CacheReplicaReadsIT {
     private static final Duration BOUND = Duration.ofSeconds(30);
 
     private static void withFrozenPrimary(String timeout, String view, BiConsumer<Cache, LocalServer> test) {
+        withFrozenPrimary(test, "lockstep.timeout=" + timeout, "lockstep.caching.timeout=20s", view);
+    }
+
+    private static void withFrozenPrimary(BiConsumer<Cache, LocalServer> test, String... properties) {
         try (LocalDeployment redis =
                 LocalRedis.sentinel().replicas(1).downAfter(Duration.ofHours(1)).start()) {
-            CachesIT.shop(redis, "lockstep.timeout=" + timeout, "lockstep.caching.timeout=20s", view)
-                    .run(application -> {
-                        Lockstep lockstep = application.getBean(Lockstep.class);
-                        Cache cache = application.getBean(CacheManager.class).getCache("prices");
-                        await().atMost(BOUND).until(() -> lockstep.trouble() == null);
-                        List.of("apple", "pear", "plum").forEach(fruit -> cache.put(fruit, "1"));
-                        lockstep.primary()
-                                .within(BOUND)
-                                .writing(Durability.allReplicas())
-                                .sync()
-                                .set("replicated", "1");
-                        assertThat(cache.get("missed before")).isNull();
-                        LocalServer primary = redis.primary();
-                        primary.pause();
-                        await().atMost(BOUND)
-                                .until(() -> lockstep.trouble() != null
-                                        && !lockstep.topology()
-                                                .shards()
-                                                .get(0)
-                                                .primary()
-                                                .reachable());
-                        test.accept(cache, primary);
-                    });
+            CachesIT.shop(redis, properties).run(application -> {
+                Lockstep lockstep = application.getBean(Lockstep.class);
+                Cache cache = application.getBean(CacheManager.class).getCache("prices");
+                await().atMost(BOUND).until(() -> lockstep.trouble() == null);
+                List.of("apple", "pear", "plum").forEach(fruit -> cache.put(fruit, "1"));
+                lockstep.primary()
+                        .within(BOUND)
+                        .writing(Durability.allReplicas())
+                        .sync()
+                        .set("replicated", "1");
+                assertThat(cache.get("missed before")).isNull();
+                LocalServer primary = redis.primary();
+                primary.pause();
+                await().atMost(BOUND)
+                        .until(() -> lockstep.trouble() != null
+                                && !lockstep.topology()
+                                        .shards()
+                                        .get(0)
+                                        .primary()
+                                        .reachable());
+                test.accept(cache, primary);
+            });
         }
     }
 
@@ -87,12 +91,59 @@ class CacheReplicaReadsIT {
             cache.put("lime", "2");
             assertThat(cache.get("kiwi", () -> "2")).isEqualTo("2");
 
-            var eviction = CompletableFuture.runAsync(() -> cache.evict("apple"), task -> new Thread(task).start());
+            var eviction = inThread(() -> cache.evict("apple"));
             await().during(Duration.ofMillis(300)).until(() -> cache.get("pear") != null && !eviction.isDone());
             primary.resume();
             eviction.join();
             assertThat(cache.get("apple")).isNull();
         });
+    }
+
+    @Test
+    void evictionsAreDeferredOnceTheTopologyHasShownNoPrimaryForTheTimeout() {
+        withFrozenPrimary(
+                (cache, primary) -> {
+                    // The first ones wait for the primary.
+                    AtomicInteger keys = new AtomicInteger();
+                    CompletableFuture<Void> anyReturned = new CompletableFuture<>();
+                    await().atMost(BOUND).pollInterval(Duration.ofMillis(300)).until(() -> {
+                        inThread(() -> cache.evict(keys.incrementAndGet())).thenAccept(anyReturned::complete);
+                        return anyReturned.isDone();
+                    });
+
+                    assertDeferred(cache, primary, () -> cache.evict("apple"));
+                },
+                "lockstep.timeout=1h",
+                "lockstep.caching.timeout=1s",
+                "lockstep.view=session");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"evict", "put", "clear"})
+    void theFirstChangeIsDeferredOnRequest(String change) {
+        withFrozenPrimary(
+                (cache, primary) -> assertDeferred(cache, primary, () -> {
+                    switch (change) {
+                        case "evict" -> cache.evict("apple");
+                        case "put" -> cache.put("apple", "2");
+                        default -> cache.clear();
+                    }
+                }),
+                "lockstep.timeout=1h",
+                "lockstep.caching.timeout=1s",
+                "lockstep.view=session",
+                "lockstep.caching.defer-evictions=true");
+    }
+
+    private static void assertDeferred(Cache cache, LocalServer frozenPrimary, Runnable changeOfApple) {
+        assertThat(inThread(changeOfApple)).succeedsWithin(BOUND);
+        assertThat(cache.get("apple")).isNull();
+        frozenPrimary.resume();
+        await().atMost(BOUND).until(() -> Long.valueOf(0).equals(frozenPrimary.command("EXISTS", "prices::apple")));
+    }
+
+    private static CompletableFuture<Void> inThread(Runnable call) {
+        return CompletableFuture.runAsync(call, task -> new Thread(task).start());
     }
 
     @Test
