@@ -15,6 +15,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
@@ -160,6 +161,12 @@ final class FactoryReplacer
      */
     private final class EarlyPostProcessor
             implements InstantiationAwareBeanPostProcessor, DestructionAwareBeanPostProcessor {
+
+        /** A bean that is returned here is not initialized or destroyed a second time. */
+        @Override
+        public @Nullable Object postProcessBeforeInstantiation(Class<?> type, String name) {
+            return name.equals(RedissonConfiguration.BEAN) ? RedissonConfiguration.fallback(beans, environment) : null;
+        }
 
         /** Re-registers this processor to move it to the end, since other processors may still change the factory's settings. */
         @Override

@@ -3,6 +3,7 @@ package dev.lockstep.spring;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.spring.internal.ForeignVariableBindHandler;
 import dev.lockstep.spring.internal.config.ClientProperties;
+import dev.lockstep.spring.internal.config.Preset;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
 import dev.lockstep.spring.internal.config.VersionCheck;
 import dev.lockstep.spring.internal.report.ConfigurationReport;
@@ -27,6 +28,7 @@ import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.ImportRuntimeHints;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.context.annotation.Role;
+import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.Environment;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 
@@ -47,6 +49,11 @@ public class LockstepAutoConfiguration {
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     static ConfigurationPropertiesBindHandlerAdvisor lockstepForeignVariables() {
         return ForeignVariableBindHandler::new;
+    }
+
+    @Bean
+    static Preset lockstepPreset(ConfigurableEnvironment environment) {
+        return new Preset(environment);
     }
 
     @Bean

@@ -93,6 +93,32 @@ class RedissonTest {
     }
 
     @Test
+    void thePresetReplacesTheFactoryUnlessThePropertyForbidsIt(CapturedOutput log) {
+        unchanged.withPropertyValues("lockstep.defaults=2").run(application -> {
+            sharesData(application);
+            assertThat(log).contains(PROPERTY, "replaced by");
+        });
+        unchanged.withPropertyValues("lockstep.defaults=2", "lockstep.replace-redisson-factory=false").run(application ->
+                assertThat(application.getBean(RedisConnectionFactory.class)).isInstanceOf(RedissonConnectionFactory.class));
+    }
+
+    @Test
+    void thePresetKeepsAFactoryThatCannotBeReplaced(CapturedOutput log) {
+        Config config = new Config();
+        config.useSingleServer().setAddress("redis://127.0.0.1:" + server.primary().port()).setPassword("s3cret@").setCommandMapper(name -> name);
+        unchanged.withPropertyValues("lockstep.defaults=2")
+                .withBean(RedissonClient.class, () -> Redisson.create(config), bean -> bean.setDestroyMethodName("shutdown"))
+                .run(application -> {
+                    assertThat(application.getBean(RedisConnectionFactory.class)).isInstanceOf(RedissonConnectionFactory.class);
+                    application.getBean(StringRedisTemplate.class).opsForValue().set("kept", "yes");
+                    assertThat(application.getBean(ReactiveStringRedisTemplate.class).opsForValue().get("kept").block()).isEqualTo("yes");
+                    application.getBean(CacheManager.class).getCache("prices").put("apple", "1");
+                    assertThat(log).contains("does not use Lockstep. Lockstep cannot copy Redisson's CommandMapper")
+                            .doesNotContain("replaced by", "Set " + PROPERTY);
+                });
+    }
+
+    @Test
     void aWriteOutlastsALackOfReplicasAsWithRedisson() {
         for (ApplicationContextRunner runner : List.of(unchanged, replaced)) {
             runner.run(application -> {

@@ -1,11 +1,11 @@
 package dev.lockstep.spring.cache;
 
 import dev.lockstep.spring.internal.CacheNames;
+import dev.lockstep.spring.internal.config.Preset;
 import dev.lockstep.spring.internal.reflect.Delegates;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -33,21 +33,29 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
         Map<String, String> ineffective = new TreeMap<>();
         check(CacheFeatures.DATABASE_PREFIX, managers.features().databaseNames, ineffective);
         check(CacheFeatures.NEAR_PREFIX, managers.features().nearNames, ineffective);
-        for (String property : List.of("lockstep.caching.on-failure", "lockstep.caching.timeout")) {
-            String inactiveReason =
-                    Binder.get(environment).bind(property, String.class).isBound() ? managers.inactiveReason() : null;
+        for (String setting : List.of("on-failure", "timeout", "defer-evictions")) {
+            String property = "lockstep.caching." + setting;
+            String inactiveReason = isExplicit(property) ? managers.inactiveReason() : null;
             if (inactiveReason != null) {
                 ineffective.put(property, inactiveReason);
             }
         }
         if (managers.features().properties.caching().allManagers()) {
-            String inactiveReason = Objects.requireNonNullElseGet(
-                    managers.inactiveReason(), () -> String.join("; ", managers.extensionFailures()));
-            if (!inactiveReason.isEmpty()) {
-                ineffective.put(CacheFeatures.ALL_MANAGERS, inactiveReason);
+            String inactiveReason = managers.inactiveReason();
+            // The preset also serves applications that have no Redis caches.
+            String reason = inactiveReason != null && isExplicit(CacheFeatures.ALL_MANAGERS)
+                    ? inactiveReason
+                    : String.join("; ", managers.extensionFailures());
+            if (!reason.isEmpty()) {
+                ineffective.put(CacheFeatures.ALL_MANAGERS, reason);
             }
         }
         return ineffective;
+    }
+
+    private boolean isExplicit(String property) {
+        return Binder.get(environment).bind(property, String.class).isBound()
+                && !Preset.applied(environment).containsKey(property);
     }
 
     /**

@@ -10,6 +10,8 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 /**
  * Further settings of the client. Separate from {@link LockstepProperties}, whose components are released.
  *
+ * @param defaults Which set of defaults applies. With 2, calls wait out a failover, but leave the web server a quarter of its threads,
+ *     all caches survive an outage and defer their evictions, and Redisson's connection factory is replaced if it can be.
  * @param waitForFailover Whether to raise lockstep.timeout to what a failover of this deployment needs.
  * @param maxWaitingThreads How many threads may wait for one unavailable shard. The calls of further threads fail at once. Default: no
  *     limit.
@@ -25,6 +27,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  */
 @ConfigurationProperties("lockstep")
 public record ClientProperties(
+        @DefaultValue("1") int defaults,
         @DefaultValue("false") boolean waitForFailover,
         @Nullable Integer maxWaitingThreads,
         @DefaultValue("false") boolean holdWhenIsolated,

@@ -3,6 +3,7 @@ package dev.lockstep.spring.internal.config;
 import io.lettuce.core.resource.ClientResources;
 import java.time.Duration;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ListableBeanFactory;
@@ -15,6 +16,7 @@ import org.springframework.context.annotation.ConditionContext;
 import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Primary;
+import org.springframework.core.env.Environment;
 import org.springframework.core.type.AnnotatedTypeMetadata;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
@@ -36,17 +38,47 @@ public class RedissonConfiguration {
     @Conditional(ReplacementEnabled.class)
     LettuceConnectionFactory primaryConnectionFactory(
             RedisConnectionFactory redisson, ObjectProvider<ClientResources> resources) {
-        return new RedissonSettings(redisson).toLettuce(resources.getIfUnique());
+        try {
+            return new RedissonSettings(redisson).toLettuce(resources.getIfUnique());
+        } catch (IllegalStateException e) {
+            throw new IllegalStateException(
+                    PROPERTY + " is set, but " + e.getMessage() + ", and remove the property", e);
+        }
     }
 
     /** The default of {@code lockstep.timeout} for the added factory. */
     public static Duration callTimeout(ListableBeanFactory beans, Duration failoverTimeout) {
-        return Stream.of(beans.getBeanNamesForType(RedisConnectionFactory.class, true, false))
-                .filter(name -> isRedisson(beans.getType(name, false)))
-                .findFirst()
-                .map(name -> new RedissonSettings(beans.getBean(name, RedisConnectionFactory.class))
-                        .callTimeout(failoverTimeout))
+        return findRedisson(beans)
+                .map(factory -> new RedissonSettings(factory).callTimeout(failoverTimeout))
                 .orElse(failoverTimeout);
+    }
+
+    /**
+     * Redisson's factory, if it must stand in for {@link #BEAN}; else null. Whether its settings can be copied is known only when its client
+     * exists, and so after that bean was defined. The start fails for that only if the application has set the property itself.
+     */
+    public static @Nullable RedisConnectionFactory fallback(ListableBeanFactory beans, Environment environment) {
+        return findRedisson(beans)
+                .filter(factory ->
+                        Preset.applied(environment).containsKey(PROPERTY) && whyNotReplaceable(factory) != null)
+                .orElse(null);
+    }
+
+    /** Null if the settings of Redisson's factory can be copied. */
+    public static @Nullable String whyNotReplaceable(RedisConnectionFactory redisson) {
+        try {
+            new RedissonSettings(redisson).toLettuce(null);
+            return null;
+        } catch (RuntimeException e) {
+            return String.valueOf(e.getMessage());
+        }
+    }
+
+    private static Optional<RedisConnectionFactory> findRedisson(ListableBeanFactory beans) {
+        return Stream.of(beans.getBeanNamesForType(RedisConnectionFactory.class, true, false))
+                .filter(name -> !name.equals(BEAN) && isRedisson(beans.getType(name, false)))
+                .findFirst()
+                .map(name -> beans.getBean(name, RedisConnectionFactory.class));
     }
 
     static boolean isRedisson(@Nullable Class<?> factory) {
@@ -78,7 +110,7 @@ public class RedissonConfiguration {
         public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
             return Binder.get(context.getEnvironment())
                             .bind(PROPERTY, Boolean.class)
-                            .orElse(false)
+                            .orElse(Preset.isSelected(context.getEnvironment()))
                     && isApplicable(Objects.requireNonNull(context.getBeanFactory()));
         }
     }

@@ -194,8 +194,7 @@ final class RedissonSettings {
     }
 
     private static IllegalStateException unsupported(String setting) {
-        return new IllegalStateException(
-                RedissonConfiguration.PROPERTY + " is set, but Lockstep cannot copy Redisson's " + setting
-                        + ". Remove the property. To use Lockstep, declare a LettuceConnectionFactory bean for the same servers");
+        return new IllegalStateException("Lockstep cannot copy Redisson's " + setting
+                + ". To use Lockstep, declare a LettuceConnectionFactory bean for the same servers");
     }
 }

@@ -4,6 +4,7 @@ import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.LockstepProperties;
 import dev.lockstep.spring.internal.EffectiveSettings;
 import dev.lockstep.spring.internal.config.ClientProperties;
+import dev.lockstep.spring.internal.config.Preset;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
 import dev.lockstep.spring.internal.reflect.PrivateField;
 import java.util.ArrayList;
@@ -12,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -70,7 +72,7 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         }
     }
 
-    /** The report's lines, keyed by {@code factory NAME}, {@code cache NAME} or {@code ignored PROPERTY}. Contacts no server. */
+    /** The report's lines, keyed by {@code defaults}, {@code factory NAME}, {@code cache NAME} or {@code ignored PROPERTY}. Contacts no server. */
     public Map<String, String> entries() {
         return report().entries();
     }
@@ -85,6 +87,11 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         });
 
         Map<String, String> entries = new LinkedHashMap<>();
+        Map<String, Object> preset = Preset.applied(context.getEnvironment());
+        if (!preset.isEmpty()) {
+            entries.put(
+                    "defaults", preset.entrySet().stream().map(Object::toString).collect(Collectors.joining(", ")));
+        }
         List<LockstepConnectionFactory> factories = new ArrayList<>();
         boolean allCreated = true;
         boolean hasWarning = false;
@@ -96,7 +103,7 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
                 entries.put(
                         "factory " + name,
                         "uses Lockstep, " + factory.internals().deployment());
-            } else {
+            } else if (!created || !name.equals(RedissonConfiguration.BEAN)) { // or else it is Redisson's own
                 FactoryStatus status = describeNonLockstepFactory(name, created);
                 entries.put("factory " + name, status.text());
                 hasWarning |= status.bypassesLockstep();
@@ -143,6 +150,12 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
             return new FactoryStatus("not created yet", false);
         }
         if (RedissonConfiguration.isReplaced(type, beans)) {
+            String obstacle = created
+                    ? RedissonConfiguration.whyNotReplaceable(beans.getBean(name, RedisConnectionFactory.class))
+                    : null;
+            if (obstacle != null) {
+                return FactoryStatus.bypassing(obstacle);
+            }
             // Find the beans that depend on Redisson's factory, but not on its replacement.
             List<String> dependents = Stream.of(beans.getDependentBeans(name))
                     .filter(dependent -> !dependent.equals(RedissonConfiguration.BEAN)

@@ -4,6 +4,7 @@ import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.LockstepProperties;
 import dev.lockstep.spring.internal.ForeignVariableBindHandler;
 import dev.lockstep.spring.internal.config.ClientProperties;
+import dev.lockstep.spring.internal.config.Preset;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.ClientOptions;
@@ -100,6 +101,7 @@ public final class IgnoredSettings {
                 property -> ignored.put(property.getName().toString(), "No connection factory uses Lockstep")));
         Binder.get(environment).bind("lockstep", Bindable.of(LockstepProperties.class), tracking);
         Binder.get(environment).bind("lockstep", Bindable.of(ClientProperties.class), tracking);
+        ignored.keySet().removeAll(Preset.applied(environment).keySet());
         ignored.remove("lockstep.enabled");
         ignored.remove(RedissonConfiguration.PROPERTY);
         return ignored;
