@@ -107,7 +107,7 @@ public final class Tracked<V> {
                 && Objects.equals(latest.lineage(), period.shard.lineage())
                 && period.shard.owns(slot, slotMoveCount)
                 && (sessionFloor == null || sessionFloor.isCoveredBy(latest, bucket))
-                && (session == null || period.shard.tryAdvanceSession(session, latest));
+                && (session == null || period.shard.tryAdvanceSession(session, latest, bucket));
     }
 
     /** Whether the primary's latest report is older than the lease. */

@@ -215,7 +215,7 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
     }
 
     @Override
-    public boolean tryAdvanceSession(SessionFloors session, TrackingPeriod.Report report) {
+    public boolean tryAdvanceSession(SessionFloors session, TrackingPeriod.Report report, KeyBuckets bucket) {
         throw new UnsupportedOperationException("There is one session here");
     }
 

@@ -125,8 +125,8 @@ public final class NearCache<K, V> implements AutoCloseable {
     }
 
     /**
-     * As {@link #kept(Object)}, but also null if the entry may be older than what the session has seen, for example in an earlier request
-     * to another process.
+     * As {@link #kept(Object)}, but also null if the entry may be older than what the session has seen of the key. A token that the
+     * session continues from, for example that of an earlier request to another process, counts for all keys of its shards.
      */
     public @Nullable Tracked<V> kept(K key, Session session) {
         Tracked<V> entry = reads.current(key, session);

@@ -26,6 +26,7 @@ import org.springframework.cache.annotation.EnableCaching;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.core.StringRedisTemplate;
 
 /** A user's next request, on another process that keeps a cache's values, sees what the previous one put there. */
 @Tag("long")
@@ -58,8 +59,28 @@ class CachedSessionIT {
                                     .as("what others see, who are promised no more than the lease")
                                     .isEqualTo("old");
 
+                            request(factory(reader), null).bindToThread();
+                            StringRedisTemplate template = reader.getBean(StringRedisTemplate.class);
+                            double hits = nearHits(meters);
+                            for (int i = 0; i < 3; i++) {
+                                template.opsForValue().increment("visits");
+                                template.opsForValue().get("visits");
+                                cache(reader).get("apple");
+                            }
+                            assertThat(nearHits(meters))
+                                    .as("after calls for another key")
+                                    .isEqualTo(hits + 3);
+
+                            double misses = nearReads(meters, "miss");
+                            factory(reader).session().primary().sync().exists("prices::apple");
+                            assertThat(cache(reader).get("apple", String.class))
+                                    .as("after a read of the key")
+                                    .isEqualTo("new");
+
                             request(factory(reader), first.token()).bindToThread();
+                            template.opsForValue().increment("visits");
                             assertThat(cache(reader).get("apple", String.class)).isEqualTo("new");
+                            assertThat(nearReads(meters, "miss")).isEqualTo(misses + 2);
                         } finally {
                             RequestSession.unbindFromThread();
                             news.forEach(LinkConnection::release);
@@ -69,8 +90,12 @@ class CachedSessionIT {
     }
 
     private static double nearHits(SimpleMeterRegistry meters) {
+        return nearReads(meters, "hit");
+    }
+
+    private static double nearReads(SimpleMeterRegistry meters, String result) {
         return meters.get("lockstep.near.cache.reads")
-                .tag("result", "hit")
+                .tag("result", result)
                 .functionCounter()
                 .count();
     }

@@ -22,7 +22,7 @@ final class CacheMeters implements MeterBinder {
                 .register(registry);
         for (String name : features.nearNames.patterns()) {
             registerNearCounter(registry, name, "hit", NearValues::hits);
-            registerNearCounter(registry, name, "miss", near -> near.stats().misses());
+            registerNearCounter(registry, name, "miss", NearValues::misses);
         }
     }
 

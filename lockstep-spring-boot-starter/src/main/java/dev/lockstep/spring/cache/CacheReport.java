@@ -68,8 +68,7 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
     private boolean isNearCacheUsed(String nearPattern) {
         CacheFeatures features = managers.features();
         return features.databaseNames.matchPattern(nearPattern, true) != null // a database cache reports its own use
-                || features.nearCaches(nearPattern)
-                        .anyMatch(values -> values.stats().misses() > 0)
+                || features.nearCaches(nearPattern).anyMatch(values -> values.misses() > 0)
                 || AnnotatedNames.cacheableNames(managers.operations()).stream()
                         .anyMatch(
                                 name -> nearPattern.equals(features.nearNames.match(name, /* ignoreOptions= */ true)));

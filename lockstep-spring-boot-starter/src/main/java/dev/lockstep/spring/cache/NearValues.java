@@ -5,7 +5,6 @@ import dev.lockstep.client.Tracked;
 import dev.lockstep.client.View;
 import dev.lockstep.nearcache.NearCache;
 import dev.lockstep.nearcache.NearCacheSpec;
-import dev.lockstep.nearcache.NearCacheStats;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
@@ -17,7 +16,9 @@ import org.jspecify.annotations.Nullable;
 final class NearValues implements AutoCloseable {
 
     private final NearCache<byte[], NearValue> nearCache;
+    // The near cache's own counters do not know whether a value was too old for the request.
     private final LongAdder hits = new LongAdder();
+    private final LongAdder misses = new LongAdder();
 
     NearValues(View<?, ?> view, NearCacheSpec spec) {
         nearCache = NearCache.over(view.codec(NearValue.CODEC), spec);
@@ -41,11 +42,13 @@ final class NearValues implements AutoCloseable {
     /** Reads a value from Redis and caches it; null if there is none. */
     @Nullable
     NearValue read(byte[] key) {
+        misses.increment();
         return nearCache.get(key);
     }
 
     /** As {@link #read}, without waiting. */
     CompletionStage<@Nullable NearValue> readAsync(byte[] key) {
+        misses.increment();
         return nearCache.getAsync(key);
     }
 
@@ -66,8 +69,8 @@ final class NearValues implements AutoCloseable {
         return hits.sum();
     }
 
-    NearCacheStats stats() {
-        return nearCache.stats();
+    long misses() {
+        return misses.sum();
     }
 
     @Override

@@ -1,6 +1,8 @@
 package dev.lockstep.client.internal.history;
 
 import dev.lockstep.topology.Position;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.Supplier;
@@ -14,7 +16,8 @@ import org.jspecify.annotations.Nullable;
  * outside the new {@link Lineage} (the primary's replication ID and its ancestors) is reported as a rollback.
  *
  * <p>The floor shared by the client's default views has a cell for each hash bucket of keys, so that a write to one key does not delay
- * reads of all others. A {@code Session} is created per request, and has only the cell for all keys.
+ * reads of all others. A {@code Session} is created per request, and has only the cell for all keys. For near caches, it also notes
+ * which buckets it has used.
  */
 public final class ReadFloor implements CacheValidity.SessionProgress {
     /* Example: a session's write has offset 500. Its floor is then 500, so a replica at offset 480 must not answer its next read.
@@ -59,6 +62,11 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
     private final int allKeysIndex;
 
     private final AtomicReferenceArray<Cell> cells;
+    /** A bit for each bucket that has raised a session's only cell; null in the shared floor. */
+    private final @Nullable AtomicLongArray usedBuckets;
+    /** That cell after it was last raised for all keys, as by a token. The other buckets need no more than this. */
+    private final AtomicReference<Cell> unusedBucketsCell = new AtomicReference<>(EMPTY_CELL);
+
     private final AtomicReference<@Nullable TokenCheck> tokenCheck = new AtomicReference<>();
     private volatile boolean rolledBack;
     /** When the session imported a token that may know of a newer slot assignment; null if it never did. */
@@ -68,6 +76,7 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
         this.owner = owner;
         this.shard = shard;
         this.allKeysIndex = owner.isShared() ? KeyBuckets.COUNT : 0;
+        this.usedBuckets = owner.isShared() ? null : new AtomicLongArray(KeyBuckets.COUNT / Long.SIZE);
         this.cells = new AtomicReferenceArray<>(allKeysIndex + 1);
         for (int i = 0; i <= allKeysIndex; i++) {
             cells.setRelease(i, EMPTY_CELL);
@@ -78,6 +87,7 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
     public void raise(KeyBuckets keys, PositionMark mark) {
         for (int index : keys.indexes) {
             raise(Math.min(index, allKeysIndex), mark);
+            markUsed(index);
         }
     }
 
@@ -85,7 +95,39 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
     public void raise(KeyBuckets keys, Position position) {
         for (int index : keys.indexes) {
             raise(Math.min(index, allKeysIndex), position);
+            markUsed(index);
         }
+    }
+
+    /**
+     * Notes that a near cache has answered the session at a heartbeat's position, which the session's token must cover. No bucket counts as
+     * used, since later heartbeats cover that position anyway.
+     */
+    public void onNearCacheHit(Position position) {
+        raise(allKeysIndex, position);
+    }
+
+    private void markUsed(int bucket) {
+        if (usedBuckets == null) {
+            return;
+        }
+        if (bucket == KeyBuckets.COUNT) {
+            unusedBucketsCell.updateAndGet(older -> cells.get(allKeysIndex));
+        } else {
+            usedBuckets.accumulateAndGet(bucket / Long.SIZE, 1L << bucket, (bits, bit) -> bits | bit);
+        }
+    }
+
+    private boolean mayHaveUsed(KeyBuckets keys) {
+        if (usedBuckets == null || keys.isAll()) {
+            return true;
+        }
+        for (int bucket : keys.indexes) {
+            if ((usedBuckets.get(bucket / Long.SIZE) & (1L << bucket)) != 0) {
+                return true;
+            }
+        }
+        return false;
     }
 
     private void raise(int bucket, PositionMark mark) {
@@ -179,7 +221,7 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
                 capClaimedPosition(running.claimed, position);
             }
             if (position != null && requiresPrimaryPosition(running)) {
-                raise(allKeysIndex, mark);
+                raise(KeyBuckets.ALL, mark);
             }
             // If the primary reported no position, the check is deferred again.
             tokenCheck.compareAndSet(running, position == null ? deferred : null);
@@ -211,7 +253,7 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
         }
         Lineage lineage = shard.lineage();
         if (lineage != null) {
-            raise(allKeysIndex, lineage.start());
+            raise(KeyBuckets.ALL, lineage.start());
         }
         notifyRollback(null, lineage == null ? "" : lineage.history());
     }
@@ -271,30 +313,33 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
      */
     @Override
     public boolean isCoveredBy(TrackingPeriod.Report report, KeyBuckets keys) {
-        Position position = report.position();
-        Lineage lineage = report.lineage();
         TokenCheck check = tokenCheck.get();
         if (check != null && requiresPrimaryPosition(check) && report.requestedAtNanos() - check.importedAtNanos <= 0) {
             return false;
         }
         for (int i = cellCount(keys) - 1; i >= 0; i--) {
-            Cell cell = cell(keys, i);
-            PositionMark mark = cell.primaryMark();
-            if (position == null || lineage == null) {
-                if (mark != null && !mark.wasReportedBefore(report.requestedAtNanos())) {
-                    return false;
-                }
-                continue;
-            }
-            Position onPrimary = mark == null ? null : mark.position();
-            Position onReplica = cell.replicaPosition();
-            if ((mark != null && (onPrimary == null || !lineage.reaches(position, onPrimary)))
-                    || (mark != null && !report.offsetAdvances() && !mark.wasReportedBefore(report.requestedAtNanos()))
-                    || (onReplica != null && !lineage.reaches(position, onReplica))) {
-                return false;
+            if (!isCoveredBy(report, cell(keys, i))) {
+                return !mayHaveUsed(keys) && isCoveredBy(report, Objects.requireNonNull(unusedBucketsCell.get()));
             }
         }
         return true;
+    }
+
+    private static boolean isCoveredBy(TrackingPeriod.Report report, Cell cell) {
+        Position position = report.position();
+        Lineage lineage = report.lineage();
+        PositionMark mark = cell.primaryMark();
+        if (position == null || lineage == null) {
+            return mark == null || mark.wasReportedBefore(report.requestedAtNanos());
+        }
+        if (cell.replicaPosition() != null && !lineage.reaches(position, cell.replicaPosition())) {
+            return false;
+        }
+        Position onPrimary = mark == null ? null : mark.position();
+        return mark == null
+                || (onPrimary != null
+                        && lineage.reaches(position, onPrimary)
+                        && (report.offsetAdvances() || mark.wasReportedBefore(report.requestedAtNanos())));
     }
 
     /** A read depends on the cells of its keys, and on the cell for all keys. */

@@ -22,8 +22,8 @@ public final class TrackingPeriod {
         /** Whether the shard owns the slot, and the slot has moved exactly so many times. */
         boolean owns(int slot, int slotMoveCount);
 
-        /** Returns whether the report includes everything that the session has seen of the shard, and if so advances the session to it. */
-        boolean tryAdvanceSession(SessionFloors session, Report report);
+        /** Returns whether the report includes all that the session has seen of the bucket's keys, and if so advances the session to it. */
+        boolean tryAdvanceSession(SessionFloors session, Report report, KeyBuckets bucket);
     }
 
     /**

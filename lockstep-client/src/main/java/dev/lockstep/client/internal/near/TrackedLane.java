@@ -90,17 +90,13 @@ public final class TrackedLane implements TrackingPeriod.Shard {
         return owner.owns(slot, slotMoveCount);
     }
 
-    /**
-     * Returns whether a heartbeat reply (report) is at or past the session's read floor, the lowest replication position that the session
-     * may read from. If so, raises the floor to the report's position.
-     */
     @Override
-    public boolean tryAdvanceSession(SessionFloors session, TrackingPeriod.Report report) {
+    public boolean tryAdvanceSession(SessionFloors session, TrackingPeriod.Report report, KeyBuckets bucket) {
         ReadFloor floor = session.forShard(shard.history);
-        boolean covered = floor.isCoveredBy(report, KeyBuckets.ALL);
+        boolean covered = floor.isCoveredBy(report, bucket);
         Position position = report.position();
         if (covered && position != null) {
-            floor.raise(KeyBuckets.ALL, position); // the session's token must cover the cache hit
+            floor.onNearCacheHit(position);
         }
         return covered;
     }
