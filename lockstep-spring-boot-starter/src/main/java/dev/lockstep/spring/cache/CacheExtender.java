@@ -8,9 +8,12 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.cache.support.AbstractCacheManager;
 import org.springframework.data.redis.cache.BatchStrategies;
 import org.springframework.data.redis.cache.RedisCache;
+import org.springframework.data.redis.cache.RedisCacheConfiguration;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.util.ClassUtils;
 
@@ -20,6 +23,8 @@ import org.springframework.util.ClassUtils;
  * outages and may have an in-process near cache ({@code lockstep.near-cache.*}).
  */
 final class CacheExtender {
+
+    private static final Logger log = LoggerFactory.getLogger(CacheExtender.class);
 
     final String managerName;
     /** Calls the manager's non-public methods. */
@@ -56,6 +61,13 @@ final class CacheExtender {
         hasComputedNames = ClassUtils.getMethod(accessor.manager().getClass(), "getCache", String.class)
                         .getDeclaringClass()
                 != AbstractCacheManager.class;
+        if (!accessor.defaults().usePrefix()
+                || !accessor.configurations().values().stream().allMatch(RedisCacheConfiguration::usePrefix)) {
+            log.warn(
+                    "The cache manager {} has caches without a key prefix. Clearing one, as allEntries = true does, deletes all keys of the"
+                            + " Redis database, such as sessions. Remove spring.cache.redis.use-key-prefix=false, or disableKeyPrefix()",
+                    managerName);
+        }
     }
 
     /** Whether the cache of this name should be extended. */

@@ -126,6 +126,17 @@ class CachesIT {
     }
 
     @Test
+    @ExtendWith(OutputCaptureExtension.class)
+    void theStartWarnsThatClearingACacheWithoutAPrefixDeletesOtherKeys(CapturedOutput output) {
+        shop("spring.cache.redis.use-key-prefix=false").run(application -> {
+            assertThat(output).containsPattern("WARN.*cacheManager has caches without a key prefix");
+            redis.primary().command("SET", "session", "of a user");
+            application.getBean(Products.class).allChanged();
+            assertThat(entries()).isEmpty();
+        });
+    }
+
+    @Test
     void entriesInRedisAreThoseOfSpringAlone() {
         String[] settings = {
             "spring.cache.redis.time-to-live=1h",
