@@ -89,9 +89,8 @@ public final class FollowedCache {
     }
 
     /** The Redis key whose TTL shows the age of the latest proof, and whose value is the {@link KeyCatalog}. No entry depends on it. */
-    String statusKey() {
-        return RedisKey.of("lockstep:cache:" + name() + ":proof:" + configDigest)
-                .key();
+    RedisKey statusKey() {
+        return RedisKey.of("lockstep:cache:" + name() + ":proof:" + configDigest);
     }
 
     public FollowerTokens tokens() {

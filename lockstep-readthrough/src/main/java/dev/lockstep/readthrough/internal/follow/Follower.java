@@ -1,6 +1,8 @@
 package dev.lockstep.readthrough.internal.follow;
 
 import dev.lockstep.client.Testimony;
+import dev.lockstep.readthrough.internal.follow.FollowerScripts.Call;
+import dev.lockstep.readthrough.internal.follow.FollowerScripts.Expiring;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.jdbc.GateTable;
 import dev.lockstep.readthrough.internal.log.ChangeBuffer;
@@ -200,7 +202,7 @@ final class Follower {
             for (long token : batch.heartbeats()) {
                 Heartbeat heartbeat = pendingHeartbeats.remove(token); // null for another follower's heartbeat
                 if (heartbeat != null) {
-                    followedByName.values().forEach(cache -> extendGenerations(cache, heartbeat));
+                    extendGenerations(heartbeat);
                     if (!hasReceivedHeartbeat) {
                         coveredSinceNanos = nanoClock.getAsLong();
                     }
@@ -220,15 +222,10 @@ final class Follower {
 
     private void sendHeartbeat(ChangeLog changeLog) throws SQLException {
         long startNanos = nanoClock.getAsLong();
-        // A Testimony is a Redis reply together with its server's replication ID.
-        Map<RedisKey, CompletableFuture<@Nullable Testimony<Long>>> timeReplies = new HashMap<>();
-        followedByName
-                .values()
-                .forEach(cache -> tokensOf(cache)
-                        .proofKeys()
-                        .forEach(generationKey -> timeReplies.put(
-                                generationKey, dependencies.scripts().serverTimeMillis(generationKey))));
-        timeReplies.values().forEach(CompletableFuture::join);
+        List<RedisKey> proofKeys = followedByName.values().stream()
+                .flatMap(cache -> tokensOf(cache).proofKeys().stream())
+                .toList();
+        Map<String, Long> timesByReplicationId = readRedisTimes(proofKeys);
         long token = dependencies.logs().newToken();
         // Commits the heartbeat, and returns the gate row as the follower's own connection reads it.
         ChangeLog.GateReply gateReply = changeLog.writeHeartbeat(token);
@@ -238,22 +235,43 @@ final class Follower {
         }
         GateState gate = GateState.parse(GateTable.stripServerTag(gateReply.state()));
         Map<EpochKey, Long> redisTimesMillis = new HashMap<>();
-        timeReplies.forEach((generationKey, reply) -> {
-            Testimony<Long> time = reply.join();
+        for (RedisKey generationKey : proofKeys) {
             GateState.SlotEpoch epoch = gate.epochAt(generationKey.slot());
-            // Use the time only if its server has the replication ID ("history") that the gate records.
-            if (time != null && time.value() != null && epoch.hasReplicationId(String.valueOf(time.history()))) {
+            // Only the clock of the server that the gate records counts.
+            Long timeMillis = epoch.isClosed() ? null : timesByReplicationId.get(epoch.replicationId());
+            if (timeMillis != null) {
                 EpochKey epochKey = new EpochKey(generationKey, epoch.epochId());
-                redisTimesMillis.put(epochKey, time.value());
-                coveredSinceMillis.putIfAbsent(epochKey, time.value() - ROUNDING_MILLIS);
+                redisTimesMillis.put(epochKey, timeMillis);
+                coveredSinceMillis.putIfAbsent(epochKey, timeMillis - ROUNDING_MILLIS);
             }
-        });
+        }
         // Forget the coverage of epochs that have ended.
         coveredSinceMillis
                 .keySet()
                 .removeIf(epochKey ->
                         !gate.epochAt(epochKey.generationKey.slot()).epochId().equals(epochKey.epochId));
         pendingHeartbeats.put(token, new Heartbeat(startNanos, redisTimesMillis));
+    }
+
+    /** Asks each shard of these keys once for its time. The key that routes the script is random, since its slot may be migrating. */
+    private Map<String, Long> readRedisTimes(List<RedisKey> keys) {
+        GateState gate = dependencies.gate().lastKnownState();
+        List<CompletableFuture<@Nullable Testimony<Long>>> replies = new ArrayList<>();
+        keys.stream()
+                .collect(Collectors.groupingBy(key -> gate.epochAt(key.slot()).replicationId()))
+                .forEach((shard, its) -> {
+                    int index = (int) (dependencies.timeAndRandom().random().getAsDouble() * its.size());
+                    replies.add(dependencies.scripts().serverTimeMillis(its.get(index)));
+                });
+        Map<String, Long> timesByReplicationId = new HashMap<>();
+        for (CompletableFuture<@Nullable Testimony<Long>> reply : replies) {
+            // A Testimony is a Redis reply together with its server's replication ID ("history").
+            Testimony<Long> time = reply.join();
+            if (time != null && time.value() != null && time.history() != null) {
+                timesByReplicationId.put(time.history(), time.value());
+            }
+        }
+        return timesByReplicationId;
     }
 
     private void delete(ChangeBuffer.Batch batch) throws SQLException, InterruptedException {
@@ -285,46 +303,50 @@ final class Follower {
     }
 
     /**
-     * Extends a cache's generation tokens after a heartbeat has come back. If all succeed, it also renews the cache's status key, whose TTL
-     * shows other processes that a follower is keeping up.
+     * Extends all generation tokens after a heartbeat has come back. If that succeeds for all tokens of a cache, it also renews the cache's
+     * status key, whose TTL shows other processes that a follower is keeping up.
      */
-    private void extendGenerations(FollowedCache cache, Heartbeat heartbeat) {
-        cache.onFollowing();
+    private void extendGenerations(Heartbeat heartbeat) {
+        Map<FollowedCache, List<Call>> extensionsByCache = new HashMap<>();
+        for (FollowedCache cache : followedByName.values()) {
+            cache.onFollowing();
+            extensionsByCache.put(cache, extensionsOf(cache, heartbeat));
+        }
+        List<Call> all =
+                extensionsByCache.values().stream().flatMap(List::stream).toList();
+        var unused = dependencies.scripts().extendGenerations(all).thenAccept(extended -> {
+            long elapsedMillis = TimeUnit.NANOSECONDS.toMillis(nanoClock.getAsLong() - heartbeat.startNanos);
+            Map<RedisKey, Expiring> statuses = new HashMap<>();
+            extensionsByCache.forEach((cache, extensions) -> {
+                FollowerTokens tokens = tokensOf(cache);
+                long remainingMillis = cache.generationTtlMillis() - elapsedMillis;
+                if (extensions.size() == tokens.proofKeys().size()
+                        && extended.containsAll(extensions)
+                        && remainingMillis > 0) {
+                    statuses.put(cache.statusKey(), new Expiring(tokens.encodedCatalog(), remainingMillis));
+                }
+            });
+            dependencies.scripts().keepAlive(statuses);
+        });
+    }
+
+    /** Omits the tokens for which the heartbeat has no time of the current epoch. */
+    private List<Call> extensionsOf(FollowedCache cache, Heartbeat heartbeat) {
         GateState gate = dependencies.gate().lastKnownState();
-        CompletableFuture<Boolean> allExtended = CompletableFuture.completedFuture(true);
+        List<Call> extensions = new ArrayList<>();
         for (RedisKey generationKey : tokensOf(cache).proofKeys()) {
             EpochKey epochKey = new EpochKey(
                     generationKey, gate.epochAt(generationKey.slot()).epochId());
-            // All changes between these two Redis times have been processed. A time is null if none was recorded in
-            // the current epoch.
+            // All changes between these two Redis times have been processed.
             Long fromMillis = coveredSinceMillis.get(epochKey);
             Long untilMillis = heartbeat.redisTimesMillis.get(epochKey);
-            allExtended = allExtended.thenCombine(
-                    fromMillis == null || untilMillis == null
-                            ? CompletableFuture.completedFuture(false)
-                            : dependencies
-                                    .scripts()
-                                    .extendGeneration(
-                                            cache,
-                                            generationKey,
-                                            epochKey.epochId,
-                                            dependencies
-                                                    .timeAndRandom()
-                                                    .uniqueIds()
-                                                    .get(),
-                                            fromMillis,
-                                            untilMillis),
-                    Boolean::logicalAnd);
-        }
-        var unused = allExtended.thenAccept(proven -> {
-            long remainingMillis = cache.generationTtlMillis()
-                    - TimeUnit.NANOSECONDS.toMillis(nanoClock.getAsLong() - heartbeat.startNanos);
-            if (proven && remainingMillis > 0) {
-                dependencies
-                        .scripts()
-                        .keepAlive(cache.statusKey(), tokensOf(cache).encodedCatalog(), remainingMillis);
+            if (fromMillis != null && untilMillis != null) {
+                String uniqueId = dependencies.timeAndRandom().uniqueIds().get();
+                extensions.add(FollowerScripts.extension(
+                        cache, generationKey, epochKey.epochId, uniqueId, fromMillis, untilMillis));
             }
-        });
+        }
+        return extensions;
     }
 
     /** Closes the log's connections, so that the database frees their resources. */

@@ -7,12 +7,22 @@ import dev.lockstep.readthrough.internal.format.EntryFormat;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
 import io.lettuce.core.RedisCommandExecutionException;
+import io.lettuce.core.output.CommandOutput;
 import io.lettuce.core.output.IntegerOutput;
+import io.lettuce.core.output.ValueListOutput;
 import io.lettuce.core.protocol.Command;
 import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.CommandType;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,8 +37,11 @@ final class FollowerScripts {
     private static final String NOW_MILLIS_PREFIX =
             "local t = redis.call('TIME') local now = t[1] * 1000 + math.floor(t[2] / 1000) ";
 
+    /** Keeps a script from blocking its server for more than a few milliseconds. */
+    private static final int MAX_KEYS_PER_SCRIPT = 1_000;
+
     /**
-     * Creates or extends the generation token at KEYS[1] ({@code name} in the script). Returns 1 on success, else 0.
+     * Creates or extends a generation token ({@code name} in the script). Returns 1 on success, else 0.
      *
      * <p>A follower's token is {@code N<epochId>:L<ttl>F<configDigest><uniqueId>}. The epoch ID changes with each Redis failover, and the
      * digest identifies the cache's configuration. A token of another format or epoch is replaced.
@@ -39,32 +52,39 @@ final class FollowerScripts {
      * not prolong the gap.
      *
      * <ul>
-     *   <li>ARGV[1]: {@code N<epochId>:}
-     *   <li>ARGV[2]: {@code L<ttl>F<configDigest>}
-     *   <li>ARGV[3]: the unique ID for a new token
-     *   <li>ARGV[4], ARGV[5]: since and until when this follower has processed all changes, in server milliseconds
-     *   <li>ARGV[6]: the TTL in milliseconds
+     *   <li>epoch: {@code N<epochId>:}
+     *   <li>config: {@code L<ttl>F<configDigest>}
+     *   <li>id: the unique ID for a new token
+     *   <li>from, to: since and until when this follower has processed all changes, in server milliseconds
+     *   <li>life: the TTL in milliseconds
      * </ul>
      */
-    private static final String EXTEND_GENERATION_SCRIPT = NOW_MILLIS_PREFIX + """
-            local name, life = redis.pcall('GET', KEYS[1]), tonumber(ARGV[6])
-            if type(name) ~= 'string' or not name:find('^' .. ARGV[1] .. 'L[0-9a-z]+F') then
-              redis.call('SET', KEYS[1], ARGV[1] .. ARGV[2] .. ARGV[3], 'PX', ARGV[6]) return 1
+    private static final String EXTEND_GENERATION_SCRIPT =
+            NOW_MILLIS_PREFIX + forEachKey("epoch, config, id, from, to, life", """
+            local name = redis.pcall('GET', key)
+            if type(name) ~= 'string' or not name:find('^' .. epoch .. 'L[0-9a-z]+F') then
+              redis.call('SET', key, epoch .. config .. id, 'PX', life) return 1
             end
-            local left = redis.call('PTTL', KEYS[1])
-            if left < 0 then redis.call('DEL', KEYS[1]) return 0 end
+            local left = redis.call('PTTL', key)
+            if left < 0 then redis.call('DEL', key) return 0 end
             local proven = now + left - life
-            if not name:find('^' .. ARGV[1] .. ARGV[2]) then return 0 end
-            if proven < tonumber(ARGV[4]) then
-              if ARGV[5] - proven > 10000 then redis.call('DEL', KEYS[1]) end
+            if not name:find('^' .. epoch .. config) then return 0 end
+            if proven < tonumber(from) then
+              if to - proven > 10000 then redis.call('DEL', key) end
               return 0
             end
-            if proven < tonumber(ARGV[5]) then redis.call('PEXPIREAT', KEYS[1], string.format('%d', ARGV[5] + life)) end
-            return 1""";
+            if proven < tonumber(to) then redis.call('PEXPIREAT', key, string.format('%d', to + life)) end
+            return 1""");
 
-    /** Sets KEYS[1] to ARGV[2] for ARGV[1] milliseconds, unless it lives longer already. */
-    private static final String EXTEND_TTL_SCRIPT =
-            "if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[1]) then redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[1]) end return 1";
+    /** Sets a key, unless it lives longer already. */
+    private static final String EXTEND_TTL_SCRIPT = forEachKey(
+            "life, value",
+            "if redis.call('PTTL', key) < tonumber(life) then redis.call('SET', key, value, 'PX', life) end return 1");
+
+    /** Returns {@code PTTL:VALUE}. */
+    private static final String READ_SCRIPT = forEachKey("", """
+            local value = redis.pcall('GET', key)
+            return string.format('%d:', redis.call('PTTL', key)) .. (type(value) == 'string' and value or '')""");
 
     /** Sets KEYS[1] to the holder ARGV[1] for ARGV[2] milliseconds. Returns 0 if it has another holder. */
     private static final String ACQUIRE_SCRIPT =
@@ -78,11 +98,39 @@ final class FollowerScripts {
     /** Sends commands to the primary, and returns each result with that server's replication ID, as a {@link Testimony}. */
     private final Witness<String, String> witness;
 
+    private final BooleanSupplier isCluster;
     private final Consumer<@Nullable Throwable> failureListener;
 
-    FollowerScripts(View<String, String> redis, Consumer<@Nullable Throwable> failureListener) {
+    /** Set if a proxy looks like one server, but refuses scripts whose keys have different slots. */
+    private volatile boolean refusesCrossSlot;
+
+    /** What a script does for one key. */
+    record Call(RedisKey key, List<String> arguments) {}
+
+    /** A value, and its remaining TTL; that is negative if the key is missing. */
+    record Expiring(String value, long ttlMillis) {}
+
+    FollowerScripts(
+            View<String, String> redis, BooleanSupplier isCluster, Consumer<@Nullable Throwable> failureListener) {
+        this.isCluster = isCluster;
         this.failureListener = failureListener;
         witness = Witness.over(redis);
+    }
+
+    /**
+     * A script that runs a function for each of its keys, with that key's share of the arguments. An error, as of a full server, does not
+     * keep it from the other keys, and is raised at the end.
+     */
+    private static String forEachKey(String parameters, String body) {
+        return "local function each(key" + (parameters.isEmpty() ? "" : ", " + parameters) + ")\n" + body + "\n" + """
+                end
+                local n, all, failure = #ARGV / #KEYS, {}
+                for i, key in ipairs(KEYS) do
+                  local ok, result = pcall(each, key, unpack(ARGV, i * n - n + 1, i * n))
+                  if ok then all[i] = tostring(result) else failure = result end
+                end
+                if failure then return type(failure) == 'table' and failure or redis.error_reply(failure) end
+                return all""";
     }
 
     /** The time of the server that holds this key; completes with null if Redis does not reply. */
@@ -90,35 +138,51 @@ final class FollowerScripts {
         return eval(NOW_MILLIS_PREFIX + "return now", generationKey.key()).handle((result, failure) -> result);
     }
 
-    /** Completes with whether the token now lives at least one TTL past {@code coveredUntilMillis}. Times are by its server's clock. */
-    CompletableFuture<Boolean> extendGeneration(
+    /** An argument of {@link #extendGenerations}. Times are by the clock of the token's server. */
+    static Call extension(
             FollowedCache cache,
             RedisKey generationKey,
             String epochId,
             String uniqueId,
             long coveredSinceMillis,
             long coveredUntilMillis) {
-        String followerPrefix = cache.keyspace.generationPolicy().followerTokenPrefix(cache.configDigest);
-        return isOne(eval(
-                EXTEND_GENERATION_SCRIPT,
-                generationKey.key(),
-                EntryFormat.encodeGeneration(epochId, ""),
-                followerPrefix,
-                uniqueId,
-                "" + coveredSinceMillis,
-                "" + coveredUntilMillis,
-                "" + cache.generationTtlMillis()));
+        return new Call(
+                generationKey,
+                List.of(
+                        EntryFormat.encodeGeneration(epochId, ""),
+                        cache.keyspace.generationPolicy().followerTokenPrefix(cache.configDigest),
+                        uniqueId,
+                        "" + coveredSinceMillis,
+                        "" + coveredUntilMillis,
+                        "" + cache.generationTtlMillis()));
     }
 
-    /** Makes a key exist for at least this long. */
-    void keepAlive(String key, String value, long ttlMillis) {
-        var unused = eval(EXTEND_TTL_SCRIPT, key, "" + ttlMillis, value);
+    /** Completes with the extensions whose tokens now live at least one TTL past the covered time. */
+    CompletableFuture<Set<Call>> extendGenerations(List<Call> extensions) {
+        return evalForEach(EXTEND_GENERATION_SCRIPT, extensions).thenApply(results -> {
+            results.values().removeIf(result -> !result.equals("1"));
+            return results.keySet();
+        });
     }
 
-    /** Negative if the key is missing, or Redis has not answered. */
-    CompletableFuture<Long> remainingTtlMillis(String key) {
-        return eval("return redis.call('PTTL', KEYS[1])", key)
-                .handle((result, failure) -> result == null || result.value() == null ? -1 : result.value());
+    /** Makes keys exist for at least this long. */
+    void keepAlive(Map<RedisKey, Expiring> values) {
+        List<Call> calls = new ArrayList<>();
+        values.forEach((key, each) -> calls.add(new Call(key, List.of("" + each.ttlMillis, each.value))));
+        var unused = evalForEach(EXTEND_TTL_SCRIPT, calls);
+    }
+
+    /** Omits the keys for which Redis has not answered. */
+    CompletableFuture<Map<RedisKey, Expiring>> read(List<RedisKey> keys) {
+        List<Call> calls = keys.stream().map(key -> new Call(key, List.of())).toList();
+        return evalForEach(READ_SCRIPT, calls).thenApply(results -> {
+            Map<RedisKey, Expiring> values = new HashMap<>();
+            results.forEach((call, result) -> {
+                String[] parts = result.split(":", 2);
+                values.put(call.key, new Expiring(parts[1], Long.parseLong(parts[0])));
+            });
+            return values;
+        });
     }
 
     /** Takes or renews a key unless it has another holder. Returns null if Redis has not answered. */
@@ -134,27 +198,61 @@ final class FollowerScripts {
     @Nullable
     String findPermissionError(FollowedCache cache) {
         // Probe with a nonexistent key beside one of the cache's real keys, so that ACL key patterns are tested too.
-        String error = eval(PERMISSION_PROBE_SCRIPT, cache.statusKey() + ":none")
+        String error = eval(PERMISSION_PROBE_SCRIPT, cache.statusKey().key() + ":none")
                 .handle((result, failure) ->
                         failure instanceof RedisCommandExecutionException ? failure.getMessage() : null)
                 .join();
         return error != null && error.matches("(?is).*(NOPERM|ACL|can't run|can't access|unknown).*") ? error : null;
     }
 
-    private static CompletableFuture<Boolean> isOne(CompletableFuture<Testimony<Long>> reply) {
-        return reply.handle(
-                (result, failure) -> result != null && Long.valueOf(1).equals(result.value()));
+    /** Sends one script for all keys, or in a cluster one for each slot. The result omits the calls of scripts that have failed. */
+    private CompletableFuture<Map<Call, String>> evalForEach(String script, List<Call> calls) {
+        boolean bySlot = refusesCrossSlot || isCluster.getAsBoolean();
+        Map<Call, String> results = new ConcurrentHashMap<>();
+        List<CompletableFuture<?>> replies = new ArrayList<>();
+        for (List<Call> group : calls.stream()
+                .collect(Collectors.groupingBy(call -> bySlot ? call.key.slot() : 0))
+                .values()) {
+            for (int from = 0; from < group.size(); from += MAX_KEYS_PER_SCRIPT) {
+                replies.add(evalBatch(
+                        script, group.subList(from, Math.min(group.size(), from + MAX_KEYS_PER_SCRIPT)), results));
+            }
+        }
+        return CompletableFuture.allOf(replies.toArray(CompletableFuture<?>[]::new))
+                .handle((done, failure) -> results);
+    }
+
+    private CompletableFuture<?> evalBatch(String script, List<Call> batch, Map<Call, String> results) {
+        return eval(
+                        new ValueListOutput<>(RedisEntries.CODEC),
+                        script,
+                        batch.stream().map(call -> call.key.key()).toList(),
+                        batch.stream().flatMap(call -> call.arguments.stream()).toList())
+                .whenComplete((reply, failure) -> {
+                    if (failure instanceof RedisCommandExecutionException
+                            && String.valueOf(failure.getMessage()).matches("(?is).*(CROSSSLOT|same (slot|node)).*")) {
+                        refusesCrossSlot = true;
+                    }
+                    List<String> values = reply == null ? null : reply.value();
+                    for (int i = 0; values != null && i < values.size(); i++) {
+                        results.put(batch.get(i), values.get(i));
+                    }
+                });
     }
 
     private CompletableFuture<Testimony<Long>> eval(String script, String key, String... arguments) {
+        return eval(new IntegerOutput<>(RedisEntries.CODEC), script, List.of(key), List.of(arguments));
+    }
+
+    private <T> CompletableFuture<Testimony<T>> eval(
+            CommandOutput<String, String, T> output, String script, List<String> keys, List<String> arguments) {
         CommandArgs<String, String> evalArgs = new CommandArgs<>(RedisEntries.CODEC)
                 .add(script)
-                .add(1)
-                .addKey(key)
+                .add(keys.size())
+                .addKeys(keys)
                 .addValues(arguments);
         // proven() sends INFO after the command to get the server's replication ID.
-        CompletableFuture<Testimony<Long>> reply = witness.proven(
-                        new Command<>(CommandType.EVAL, new IntegerOutput<>(RedisEntries.CODEC), evalArgs))
+        CompletableFuture<Testimony<T>> reply = witness.proven(new Command<>(CommandType.EVAL, output, evalArgs))
                 .toCompletableFuture();
         var unused = reply.whenComplete((result, failure) -> failureListener.accept(failure));
         return reply;

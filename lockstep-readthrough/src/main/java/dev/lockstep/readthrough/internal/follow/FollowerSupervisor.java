@@ -76,7 +76,7 @@ public final class FollowerSupervisor {
                 .within(redisTimeout);
         // False: replies keep their real replication IDs.
         entries = new RedisEntries("the log follower", view, false);
-        FollowerScripts scripts = new FollowerScripts(view, entries::reportIfPersistent);
+        FollowerScripts scripts = new FollowerScripts(view, redis::isCluster, entries::reportIfPersistent);
         nanoClock = timeAndRandom.nanoClock();
         dependencies = new Follower.Dependencies(
                 logs,
@@ -183,13 +183,15 @@ public final class FollowerSupervisor {
     private void supervise(List<FollowedCache> currentCaches, long heartbeatIntervalNanos) throws InterruptedException {
         long nowNanos = nanoClock.getAsLong();
         // The TTL of a cache's status key shows when any follower last confirmed that it had missed no change.
-        for (FollowedCache cache : currentCaches) {
-            var unused = dependencies
-                    .scripts()
-                    .remainingTtlMillis(cache.statusKey())
-                    .thenAccept(ttlMillis -> cache.onProofTtl(ttlMillis, nowNanos));
-            entries.get(cache.statusKey()).thenAccept(reply -> cache.onPublishedCatalog(reply.text()));
-        }
+        var unused = dependencies
+                .scripts()
+                .read(currentCaches.stream().map(FollowedCache::statusKey).toList())
+                .thenAccept(statuses -> currentCaches.forEach(cache -> {
+                    FollowerScripts.Expiring status = statuses.get(cache.statusKey());
+                    // The catalog first, so that a cache that is proven already uses the follower's tokens.
+                    cache.onPublishedCatalog(status == null || status.ttlMillis() < 0 ? null : status.value());
+                    cache.onProofTtl(status == null ? -1 : status.ttlMillis(), nowNanos);
+                }));
         String redisError = entries.takePersistentError();
         if (redisError != null) {
             currentCaches.forEach(cache -> cache.onRedisError(redisError));
@@ -216,7 +218,7 @@ public final class FollowerSupervisor {
         }
         // Processes with the same caches and rules compete in the same election.
         String group = Digest.of(currentCaches.stream()
-                .map(FollowedCache::statusKey)
+                .map(cache -> cache.statusKey().key())
                 .sorted()
                 .toList()
                 .toString());
