@@ -24,11 +24,17 @@ public final class CacheSpec<V> {
     private static final Duration DEFAULT_BOUND = Duration.ofSeconds(10);
     private static final Duration MIN_BOUND = Duration.ofSeconds(1);
     private static final Duration MAX_BOUND = Duration.ofHours(1);
+    private static final Duration MIN_STALE_IF_ERROR = Duration.ofSeconds(2);
     private static final Duration MAX_DURATION = Duration.ofDays(365);
 
     /** The durations of a cache. {@code maxLoad} is set by {@code longestLoad()}, and {@code maxWait} by {@code waitForOthers()}. */
     private record Times(
-            Duration expiry, Duration absence, Duration maxLoad, Duration maxWait, Duration refreshAhead) {}
+            Duration expiry,
+            Duration absence,
+            Duration maxLoad,
+            Duration maxWait,
+            Duration refreshAhead,
+            Duration staleIfError) {}
 
     private final ValueCodec<V> codec;
     private final Agreement agreement;
@@ -64,6 +70,7 @@ public final class CacheSpec<V> {
                 Duration.ofMinutes(5),
                 Duration.ofMinutes(1),
                 Duration.ofSeconds(2),
+                Duration.ZERO,
                 Duration.ZERO);
         // By default: no near cache, bypass allowed, replicas not set, and no change log.
         return new CacheSpec<>(codec, Agreement.NEVER_OLDER, times, null, true, null, null);
@@ -92,7 +99,8 @@ public final class CacheSpec<V> {
                 times.absence,
                 times.maxLoad,
                 times.maxWait,
-                times.refreshAhead));
+                times.refreshAhead,
+                times.staleIfError));
     }
 
     /** How long the cache remembers that a key has no value, from zero to a year; 5 minutes if not set. */
@@ -102,7 +110,8 @@ public final class CacheSpec<V> {
                 requireInRange("absence", time, Duration.ZERO),
                 times.maxLoad,
                 times.maxWait,
-                times.refreshAhead));
+                times.refreshAhead,
+                times.staleIfError));
     }
 
     /**
@@ -115,7 +124,8 @@ public final class CacheSpec<V> {
                 times.absence,
                 requireInRange("longestLoad", time, MIN_DURATION),
                 times.maxWait,
-                times.refreshAhead));
+                times.refreshAhead,
+                times.staleIfError));
     }
 
     /**
@@ -128,7 +138,8 @@ public final class CacheSpec<V> {
                 times.absence,
                 times.maxLoad,
                 requireInRange("waitForOthers", time, Duration.ZERO),
-                times.refreshAhead));
+                times.refreshAhead,
+                times.staleIfError));
     }
 
     /**
@@ -143,7 +154,28 @@ public final class CacheSpec<V> {
                 times.absence,
                 times.maxLoad,
                 times.maxWait,
-                requireInRange("refreshAhead", before, Duration.ZERO)));
+                requireInRange("refreshAhead", before, Duration.ZERO),
+                times.staleIfError));
+    }
+
+    /**
+     * Keeps returning cached values for this long while the database cannot be reached: from 2 s to a year; off if not set, or zero. A key
+     * that is not cached still waits for the database. An exhausted pool is no outage.
+     *
+     * <p>This weakens {@link Agreement#NEVER_OLDER}. A value that was evicted in Redis, or by this process, never returns. But if others
+     * still reach the database, a read may miss their commits for this time, plus the bound of a {@linkplain #follow followed} cache. It
+     * has no effect on {@link Agreement#SOON_EQUAL}, whose hits never need the database.
+     */
+    public CacheSpec<V> staleIfError(Duration time) {
+        // Other reads trust the gate for a second, so less would do nothing. It is probably a missing unit.
+        Duration min = time.isZero() ? Duration.ZERO : MIN_STALE_IF_ERROR;
+        return with(new Times(
+                times.expiry,
+                times.absence,
+                times.maxLoad,
+                times.maxWait,
+                times.refreshAhead,
+                requireInRange("staleIfError", time, min)));
     }
 
     /**
@@ -248,6 +280,7 @@ public final class CacheSpec<V> {
                 times.maxLoad.toMillis(),
                 times.maxWait.toNanos(),
                 times.refreshAhead.toMillis(),
+                times.staleIfError.toNanos(),
                 bypass,
                 replicas,
                 followSpec,
@@ -260,6 +293,7 @@ public final class CacheSpec<V> {
                 + ", longest load " + times.maxLoad + ", waits for others " + times.maxWait
                 + (times.refreshAhead.toMillis() == 0 ? "" : ", refreshes " + times.refreshAhead + " ahead")
                 + (followSpec == null ? "" : ", follows " + followSpec.rules() + " within " + followSpec.bound())
+                + (times.staleIfError.isZero() ? "" : ", stale if error " + times.staleIfError)
                 + (bypass ? "" : ", no bypass")
                 + (replicas == null ? "" : replicas ? ", replicas" : ", no replicas")
                 + (near == null ? "" : ", near " + near.maxEntries() + " entries, lease " + near.lease()) + "]";

@@ -301,7 +301,14 @@ public final class ReadThrough<K, V> {
     void delete(Collection<RedisKey> redisKeys) {
         if (!redisKeys.isEmpty()) {
             changeCount.increment();
-            deleteWithRetries(redisKeys.stream().map(RedisKey::key).toArray(String[]::new));
+            try {
+                deleteWithRetries(redisKeys.stream().map(RedisKey::key).toArray(String[]::new));
+            } catch (RuntimeException e) {
+                if (invalidator != null) {
+                    invalidator.revokeStaleReads();
+                }
+                throw e;
+            }
             evictNear(redisKeys);
             // After a clear, other processes may briefly use the deleted generation tokens from memory.
             sleepUninterruptibly(RecentGenerations.writerWaitNanos(redisKeys));
@@ -364,6 +371,11 @@ public final class ReadThrough<K, V> {
     /** Empty unless the cache {@linkplain CacheSpec#follow follows} the database's log. It asks no server. */
     public Optional<FollowStatus> followStatus() {
         return Optional.ofNullable(followed).map(FollowedCache::status);
+    }
+
+    /** How many of the hits were returned during an outage of the database, by {@link CacheSpec#staleIfError}. */
+    public long staleHits() {
+        return reads.staleHits.sum();
     }
 
     /** How many loads a replica or a former primary has answered. Their callers may have got old values. */

@@ -25,6 +25,7 @@ import java.util.function.ToLongFunction;
  * <caption>Meters, each with the name of the cache as {@code cache}</caption>
  * <tr><td>{@code lockstep.readthrough.hits}</td><td>reads that were answered from a cache; {@code from} says which, {@code near} or
  *     {@code redis}</td></tr>
+ * <tr><td>{@code lockstep.readthrough.stale.hits}</td><td>those of them during an outage of the database</td></tr>
  * <tr><td>{@code lockstep.readthrough.loads}</td><td>keys that the database was asked for</td></tr>
  * <tr><td>{@code lockstep.readthrough.refreshes}</td><td>those of them that were reloaded before they expired</td></tr>
  * <tr><td>{@code lockstep.readthrough.unfilled}</td><td>reads whose value was loaded and not put into Redis</td></tr>
@@ -41,6 +42,7 @@ public final class ReadThroughMeters implements MeterBinder {
 
     private static final Map<String, String> HELP = Map.ofEntries(
             entry("hits", "Reads that the cache has answered"),
+            entry("stale.hits", "Hits during an outage of the database, which may be stale"),
             entry("loads", "Keys that the database was asked for"),
             entry("refreshes", "Keys that were reloaded before they expired"),
             entry("unfilled", "Reads whose value was loaded and not put into Redis"),
@@ -56,28 +58,33 @@ public final class ReadThroughMeters implements MeterBinder {
     private final String cache;
     private final Supplier<ReadThroughStats> stats;
     private final LongSupplier replicaAnswers;
+    private final LongSupplier staleHits;
     private final Supplier<Optional<FollowStatus>> followStatus;
 
     ReadThroughMeters(
             String cache,
             Supplier<ReadThroughStats> stats,
             LongSupplier replicaAnswers,
+            LongSupplier staleHits,
             Supplier<Optional<FollowStatus>> followStatus) {
         this.cache = cache;
         this.stats = stats;
         this.replicaAnswers = replicaAnswers;
+        this.staleHits = staleHits;
         this.followStatus = followStatus;
     }
 
     /** The meters of this cache. */
     public static ReadThroughMeters of(ReadThrough<?, ?> cache) {
-        return new ReadThroughMeters(cache.name(), cache::stats, cache::replicaAnswers, cache::followStatus);
+        return new ReadThroughMeters(
+                cache.name(), cache::stats, cache::replicaAnswers, cache::staleHits, cache::followStatus);
     }
 
     @Override
     public void bindTo(MeterRegistry registry) {
         hits("near", ReadThroughStats::nearHits).register(registry);
         hits("redis", current -> current.hits() - current.nearHits()).register(registry);
+        counter("stale.hits", any -> staleHits.getAsLong()).register(registry);
         counter("loads", ReadThroughStats::loads).register(registry);
         counter("refreshes", ReadThroughStats::refreshes).register(registry);
         counter("unfilled", ReadThroughStats::unfilled).register(registry);

@@ -22,7 +22,7 @@ class ReadThroughMetersTest {
     @Test
     void theyTellWhatTheCacheTells() {
         AtomicReference<ReadThroughStats> now = new AtomicReference<>(new ReadThroughStats(0, 0, 0, 0, 0, 0, 0));
-        new ReadThroughMeters("prices", now::get, () -> 8, Optional::empty).bindTo(registry);
+        new ReadThroughMeters("prices", now::get, () -> 8, () -> 9, Optional::empty).bindTo(registry);
         assertThat(registry.getMeters())
                 .allSatisfy(meter -> assertThat(meter.getId().getDescription()).isNotBlank());
         System.gc(); // a registry forgets what nobody else remembers
@@ -36,5 +36,6 @@ class ReadThroughMetersTest {
         assertThat(value("waits")).isEqualTo(5);
         assertThat(value("changes")).isEqualTo(6);
         assertThat(value("replica.answers")).isEqualTo(8);
+        assertThat(value("stale.hits")).isEqualTo(9);
     }
 }

@@ -85,6 +85,7 @@ public record LockstepDatabaseProperties(
      * @param layoutRollout Whether it evicts both key layouts, as it also does on "prepare" and with rollout=true.
      * @param fillOnPut Whether Cache.put stores a value that its thread has loaded after a miss of Cache.get, instead of evicting.
      * @param strict Whether a value is cached only if Lockstep saw its load, in the DataSource's default schema.
+     * @param staleIfError For how long a never-older cache returns cached values while its database cannot be reached. If not set, not at all.
      */
     public record Named(
             @Nullable Level database,
@@ -95,12 +96,27 @@ public record LockstepDatabaseProperties(
             @DefaultValue("shared") KeyLayout keyLayout,
             @DefaultValue("false") boolean layoutRollout,
             @DefaultValue("off") FillOnPut fillOnPut,
-            @DefaultValue("false") boolean strict) {
+            @DefaultValue("false") boolean strict,
+            @Nullable Duration staleIfError) {
 
         @ConstructorBinding
         public Named {
             follow = List.copyOf(follow);
             database = database == null && !follow.isEmpty() ? Level.NEVER_OLDER : database;
+        }
+
+        /** Without stale-if-error. */
+        public Named(
+                @Nullable Level database,
+                @Nullable String dataSource,
+                boolean rollout,
+                boolean replicas,
+                List<String> follow,
+                KeyLayout keyLayout,
+                boolean layoutRollout,
+                FillOnPut fillOnPut,
+                boolean strict) {
+            this(database, dataSource, rollout, replicas, follow, keyLayout, layoutRollout, fillOnPut, strict, null);
         }
 
         /** With the shared key layout. */

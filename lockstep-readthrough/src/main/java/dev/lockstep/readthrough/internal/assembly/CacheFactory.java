@@ -7,19 +7,24 @@ import dev.lockstep.readthrough.Loader;
 import dev.lockstep.readthrough.internal.follow.ChangeLogSettings;
 import dev.lockstep.readthrough.internal.follow.FollowedCache;
 import dev.lockstep.readthrough.internal.follow.FollowerSupervisor;
+import dev.lockstep.readthrough.internal.follow.TokenKeeper;
 import dev.lockstep.readthrough.internal.format.Payload;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.gate.MultiSchemaGate;
+import dev.lockstep.readthrough.internal.gate.OutageDetector;
+import dev.lockstep.readthrough.internal.log.Login;
 import dev.lockstep.readthrough.internal.primary.ConnectionChecks;
 import dev.lockstep.readthrough.internal.protocol.Gate;
 import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
 import dev.lockstep.readthrough.internal.protocol.OpenGate;
+import dev.lockstep.readthrough.internal.protocol.StaleIfError;
 import dev.lockstep.readthrough.internal.read.LegacyKeyGuard;
 import dev.lockstep.readthrough.internal.read.LoadExecutor;
 import dev.lockstep.readthrough.internal.read.NearValues;
 import dev.lockstep.readthrough.internal.read.ReadExecutor;
 import dev.lockstep.readthrough.internal.read.Refreshes;
 import dev.lockstep.readthrough.internal.read.ReplicaLoadHandler;
+import dev.lockstep.readthrough.internal.read.StaleValues;
 import dev.lockstep.readthrough.internal.read.UnresponsiveShards;
 import dev.lockstep.readthrough.internal.redis.Keyspace;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
@@ -30,6 +35,7 @@ import dev.lockstep.readthrough.internal.support.Warnings;
 import dev.lockstep.readthrough.internal.write.Invalidator;
 import dev.lockstep.readthrough.internal.write.WriterTransactions;
 import dev.lockstep.topology.Shard;
+import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -60,6 +66,8 @@ public final class CacheFactory {
     private final ChangeLogSettings changeLogSettings;
     /** Runs the follower, which reads the database's change log and deletes the keys of changed rows. Null until a cache needs it. */
     private @Nullable FollowerSupervisor followerSupervisor;
+    /** Null until a cache has stale-if-error. */
+    private @Nullable OutageDetector outageDetector;
 
     public CacheFactory(
             Lockstep redis, DataSource database, ConnectionChecks connectionChecks, TimeAndRandom timeAndRandom) {
@@ -129,13 +137,17 @@ public final class CacheFactory {
         Warnings warnings = new Warnings();
         Refreshes<K, V> refreshes = new Refreshes<>(spec, gate, entries, loads, timeAndRandom, refreshExecutor);
         NearValues<K, V> near = createNearCache(keyspace, spec, gate, refreshes, entries, databaseGate);
+        UnresponsiveShards shards = new UnresponsiveShards(this::shardOfSlot, entries::get, timeAndRandom.nanoClock());
         ReadExecutor<K, V> reads = new ReadExecutor<>(
                 keyspace,
                 spec,
                 gate,
                 entries,
-                new UnresponsiveShards(this::shardOfSlot, entries::get, timeAndRandom.nanoClock()),
+                shards,
                 loads,
+                databaseGate == null || spec.staleIfErrorNanos() == 0
+                        ? null
+                        : createStaleValues(spec, databaseGate, followed, shards),
                 timeAndRandom,
                 warnings,
                 // After each hit in Redis: reload the value if it expires soon, and fetch it into the near
@@ -179,6 +191,31 @@ public final class CacheFactory {
                     changeLogSettings.createLogFactory(gate, timeAndRandom), gate, redis, WRITE_TIMEOUT, timeAndRandom);
         }
         return followerSupervisor;
+    }
+
+    private synchronized <V> StaleValues<V> createStaleValues(
+            CacheConfig<V> spec, DatabaseGate gate, @Nullable FollowedCache followed, UnresponsiveShards shards)
+            throws SQLException {
+        gate.requireNotShutDown();
+        OutageDetector outages = outageDetector;
+        if (outages == null) {
+            Login fallback;
+            try (Connection connection = database.getConnection()) {
+                fallback = Login.fromMetaData(connection, gate.dialect().isMysql());
+            }
+            outages = new OutageDetector(
+                    gate.snapshots(),
+                    () -> Login.of(database, fallback, null, null, null).reachesServer(),
+                    timeAndRandom.nanoClock());
+            outageDetector = outages;
+        }
+        StaleIfError policy = new StaleIfError(spec.staleIfErrorNanos());
+        TokenKeeper keeper =
+                followed == null ? null : getOrStartSupervisor(gate).newTokenKeeper(followed, policy);
+        if (keeper != null) {
+            outages.whileOverdue(keeper::check);
+        }
+        return new StaleValues<>(spec, policy, outages, keeper, shards);
     }
 
     private static <K, V> Loader<K, V> failingLoader(String name) {
@@ -256,6 +293,9 @@ public final class CacheFactory {
         refreshExecutor.getQueue().clear();
         refreshExecutor.shutdown(); // running loads finish
         nearCaches.forEach(NearValues::close);
+        if (outageDetector != null) {
+            outageDetector.close();
+        }
         if (followerSupervisor != null) {
             followerSupervisor.close();
         }

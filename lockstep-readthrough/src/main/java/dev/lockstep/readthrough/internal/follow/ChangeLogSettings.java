@@ -8,9 +8,7 @@ import dev.lockstep.readthrough.internal.log.GateSql;
 import dev.lockstep.readthrough.internal.log.Login;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;
 import java.sql.Connection;
-import java.sql.DatabaseMetaData;
 import java.sql.SQLException;
-import java.util.Properties;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
@@ -66,11 +64,7 @@ public final class ChangeLogSettings {
                             + " For tests, lockstep-local-database starts a PostgreSQL.");
         }
         try (Connection connection = dataSource.getConnection()) {
-            DatabaseMetaData metaData = connection.getMetaData();
-            // MySQL's driver adds the client's host.
-            String user =
-                    dialect.isMysql() ? metaData.getUserName().replaceFirst("@[^@]*$", "") : metaData.getUserName();
-            Login defaultLogin = new Login(metaData.getURL(), user, null, new Properties());
+            Login defaultLogin = Login.fromMetaData(connection, dialect.isMysql());
             return new ChangeLogFactory(
                     dialect.isMysql(),
                     () -> Login.of(

@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -85,6 +86,16 @@ final class FollowerScripts {
     private static final String READ_SCRIPT = forEachKey("", """
             local value = redis.pcall('GET', key)
             return string.format('%d:', redis.call('PTTL', key)) .. (type(value) == 'string' and value or '')""");
+
+    /** Returns an unretired token, or else the empty string. Retires it, as {@link EntryFormat#retire} does, if it is about to expire. */
+    private static final String RETIRE_SCRIPT = forEachKey("below, keep", """
+            local name = redis.pcall('GET', key)
+            if type(name) ~= 'string' or name:sub(1, 1) ~= 'N' then return '' end
+            local left = redis.call('PTTL', key)
+            if left >= 0 and left < tonumber(below) then
+              redis.call('SET', key, 'R' .. name:sub(2), 'PX', string.format('%d', left + keep))
+            end
+            return name""");
 
     /** Sets KEYS[1] to the holder ARGV[1] for ARGV[2] milliseconds. Returns 0 if it has another holder. */
     private static final String ACQUIRE_SCRIPT =
@@ -183,6 +194,19 @@ final class FollowerScripts {
             });
             return values;
         });
+    }
+
+    /** Retires the tokens that have less than {@code belowMillis} left. Reports each token that was not retired before. */
+    void retire(List<RedisKey> keys, long belowMillis, long keepMillis, BiConsumer<RedisKey, String> onAlive) {
+        List<String> arguments = List.of("" + belowMillis, "" + keepMillis);
+        var unused = evalForEach(
+                        RETIRE_SCRIPT,
+                        keys.stream().map(key -> new Call(key, arguments)).toList())
+                .thenAccept(results -> results.forEach((call, token) -> {
+                    if (!token.isEmpty()) {
+                        onAlive.accept(call.key, token);
+                    }
+                }));
     }
 
     /** Takes or renews a key unless it has another holder. Returns null if Redis has not answered. */

@@ -8,6 +8,7 @@ import dev.lockstep.readthrough.internal.format.Digest;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.log.ChangeLog;
 import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
+import dev.lockstep.readthrough.internal.protocol.StaleIfError;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;
 import java.sql.SQLException;
@@ -110,6 +111,10 @@ public final class FollowerSupervisor {
         caches.add(cache);
         wakeUp.release();
         return cache;
+    }
+
+    public TokenKeeper newTokenKeeper(FollowedCache cache, StaleIfError policy) {
+        return new TokenKeeper(cache, policy, dependencies.scripts(), nanoClock);
     }
 
     /** Checks that the change log is readable, that it belongs to the cache's database, and that Redis permits a follower's commands. */

@@ -99,6 +99,15 @@ public final class FollowerTokens {
         return keys;
     }
 
+    /** The keys of all tokens that expire within the bound. */
+    List<RedisKey> expiringKeys() {
+        List<RedisKey> keys = proofKeys();
+        if (unproven != null) {
+            keys.add(unproven.key());
+        }
+        return keys;
+    }
+
     RedisKey tableKey(String ruleTable) {
         return RedisKey.of(keyPrefix + ":~table:" + ruleTable.toLowerCase(Locale.ROOT));
     }

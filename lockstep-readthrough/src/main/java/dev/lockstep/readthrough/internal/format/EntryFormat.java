@@ -3,13 +3,14 @@ package dev.lockstep.readthrough.internal.format;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Encodes and parses the three kinds of string that a cache stores in Redis.
+ * Encodes and parses the four kinds of string that a cache stores in Redis.
  *
  * <ul>
  *   <li>{@code V<epochId>:<generation>:<payload>} is a cached value.
  *   <li>{@code C<epochId>:<id>} is a claim: the placeholder of a reader that is loading the value.
  *   <li>{@code N<epochId>:<generation>} is a namespace's generation token. Values are valid only while they carry it, so deleting it clears
  *       the namespace.
+ *   <li>{@code R<epochId>:<generation>} is a retired token: it has expired, but nobody has deleted it. Only stale reads use it.
  * </ul>
  *
  * <p>The current epoch ID is stored in the database, and changes with every failover. Readers treat a string with another epoch ID or
@@ -33,6 +34,11 @@ public final class EntryFormat {
 
     public static String encodeGeneration(String epochId, String generation) {
         return "N" + epochId + ":" + generation;
+    }
+
+    /** The retired form of an encoded generation token. */
+    public static String retire(String generationText) {
+        return "R" + generationText.substring(1);
     }
 
     /** The payload, if the text is a valid value; else null. */

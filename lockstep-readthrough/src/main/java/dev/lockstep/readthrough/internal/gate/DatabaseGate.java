@@ -90,12 +90,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     private final Semaphore wakeUp = new Semaphore(0);
     private final Thread pollThread = new Thread(this::pollLoop, "lockstep-gate");
 
-    /** The snapshot for readers. Never taken from a row that needs a reset. */
-    private volatile @Nullable GateSnapshot readerSnapshot;
-    /** The snapshot for writers, from any row. That is safe, since a reset assigns new epoch IDs before any reader uses the row. */
-    private volatile @Nullable GateSnapshot writerSnapshot;
-    /** The row text last parsed for a writer, and its result. The text usually stays the same for hours. */
-    private volatile Map.Entry<String, GateState> lastParsed = Map.entry("", GateState.INITIAL);
+    private final GateSnapshots snapshots;
+
     /** Set when a writer used another writable server: the database's address may now lead there. */
     private volatile boolean reconnectRequested;
 
@@ -121,6 +117,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         this.nanoClock = nanoClock;
         this.uniqueIds = uniqueIds;
         leases = new NearLeaseRequests(uniqueIds);
+        snapshots = new GateSnapshots(nanoClock);
         dedicatedConnection = new DedicatedConnection(dataSource);
         fastPollUntilNanos = nanoClock.getAsLong();
         skipLockChecksUntilNanos = fastPollUntilNanos;
@@ -170,7 +167,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
 
     @Override
     public @Nullable GateState currentState() {
-        GateSnapshot snapshot = readerSnapshot;
+        GateSnapshot snapshot = snapshots.forReaders();
         if (snapshot != null && snapshot.isValidAt(nanoClock.getAsLong())) {
             return snapshot.state();
         }
@@ -179,7 +176,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         }
         try {
             return runBatched(rowReadBatcher, true).isValid()
-                    ? Objects.requireNonNull(readerSnapshot).state()
+                    ? Objects.requireNonNull(snapshots.forReaders()).state()
                     : null;
         } catch (SQLException e) {
             return null;
@@ -188,7 +185,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
 
     @Override
     public boolean allowsNearHits(int leaseId, long leaseNanos) {
-        GateSnapshot snapshot = readerSnapshot;
+        GateSnapshot snapshot = snapshots.forReaders();
         long nowNanos = nanoClock.getAsLong();
         return snapshot != null
                 && snapshot.isValidAt(nowNanos)
@@ -217,7 +214,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
 
     /** How long a writer has to wait for near caches after it has deleted a key of this cache. */
     public long nearWaitNanos(int leaseId) {
-        GateSnapshot snapshot = writerSnapshot();
+        GateSnapshot snapshot = snapshots.forWriters();
         long nowNanos = nanoClock.getAsLong();
         return snapshot.isValidAt(nowNanos)
                 ? snapshot.nearWaitNanos(leaseId, nowNanos)
@@ -226,11 +223,12 @@ public final class DatabaseGate implements Gate, AutoCloseable {
 
     /** The last known state, without a query. */
     public GateState lastKnownState() {
-        return writerSnapshot().state();
+        return snapshots.forWriters().state();
     }
 
-    private GateSnapshot writerSnapshot() {
-        return Objects.requireNonNull(writerSnapshot);
+    /** What this process last knew of the gate. */
+    public GateSnapshots snapshots() {
+        return snapshots;
     }
 
     /** For a writer: a state that was read after this call began. */
@@ -238,7 +236,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         if (!runBatched(rowReadBatcher, true).isValid()) {
             pollFaster();
         }
-        return writerSnapshot();
+        return snapshots.forWriters();
     }
 
     private boolean canRead() {
@@ -247,25 +245,6 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             return true;
         } catch (SQLException e) {
             return false;
-        }
-    }
-
-    /**
-     * Records a row that was read for a writer, and returns a snapshot of exactly that row. The shared snapshot is not returned, since
-     * another thread may have read it before this writer took its locks.
-     */
-    public GateSnapshot updateWriterSnapshot(long version, String text, long queriedAtNanos) throws DatabaseException {
-        Map.Entry<String, GateState> parsed = lastParsed;
-        if (!parsed.getKey().equals(text)) {
-            // The server tag identifies the database server that wrote the row, and is not part of the state.
-            parsed = Map.entry(text, parse(GateTable.stripServerTag(text)));
-            lastParsed = parsed;
-        }
-        synchronized (this) {
-            GateSnapshot before = writerSnapshot();
-            long nowNanos = nanoClock.getAsLong();
-            writerSnapshot = before.updatedWith(parsed.getValue(), version, queriedAtNanos, nowNanos);
-            return before.updatedWith(parsed.getValue(), version, before.queriedAtNanos(), nowNanos);
         }
     }
 
@@ -395,8 +374,10 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         table.detectAliveTable(connection);
         while (true) {
             GateRow row = readRow(connection);
-            GateSnapshot snapshot = row.isValid() ? readerSnapshot : null;
-            GateState next = snapshot == null ? resetState(connection, parse(row.state())) : decision.apply(snapshot);
+            GateSnapshot snapshot = row.isValid() ? snapshots.forReaders() : null;
+            GateState next = snapshot == null
+                    ? resetState(connection, GateSnapshots.parse(row.state()))
+                    : decision.apply(snapshot);
             if (snapshot != null && next.equals(snapshot.state())) {
                 return Optional.of(snapshot);
             }
@@ -414,11 +395,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     private GateRow readRow(Connection connection) throws SQLException {
         long queriedAtNanos = nanoClock.getAsLong();
         GateRow row = readAtPrimary(connection, queriedAtNanos);
-        if (row.isValid()) {
-            updateSnapshots(parse(row.state()), row.version(), queriedAtNanos);
-        } else if (writerSnapshot != null) {
-            updateWriterSnapshot(row.version(), row.state(), queriedAtNanos);
-        }
+        snapshots.update(row, queriedAtNanos);
         return row;
     }
 
@@ -436,40 +413,10 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         try {
             primaryTracker.onGateRead(connection, row, queriedAtNanos);
         } catch (DatabaseException e) {
-            expireReaderSnapshot(); // writers on the new primary did not wait for this process
+            snapshots.expireForReaders(); // writers on the new primary did not wait for this process
             throw e;
         }
         return row;
-    }
-
-    private synchronized void expireReaderSnapshot() {
-        GateSnapshot snapshot = readerSnapshot;
-        readerSnapshot = snapshot == null ? null : snapshot.expired();
-    }
-
-    private static GateState parse(String state) throws DatabaseException {
-        try {
-            return GateState.parse(state);
-        } catch (IllegalArgumentException e) {
-            throw new DatabaseException(String.valueOf(e.getMessage()));
-        }
-    }
-
-    private synchronized void updateSnapshots(GateState state, long version, long queriedAtNanos) {
-        GateSnapshot before = readerSnapshot;
-        long nowNanos = nanoClock.getAsLong();
-        GateSnapshot after = before == null
-                ? GateSnapshot.first(state, version, queriedAtNanos, nowNanos)
-                : before.updatedWith(state, version, queriedAtNanos, nowNanos);
-        readerSnapshot = after;
-        if (log.isDebugEnabled() && (before == null || !before.state().equals(after.state()))) {
-            log.debug(
-                    "Version {} of lockstep_gate is in effect: {}",
-                    version,
-                    after.state().serialize());
-        }
-        writerSnapshot =
-                before == null ? after : writerSnapshot().updatedWith(state, version, queriedAtNanos, nowNanos);
     }
 
     /** The desired state: the current replication IDs of Redis, and the leases that this process needs or suspends. */

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.net.URLDecoder;
 import java.sql.Connection;
+import java.sql.DatabaseMetaData;
 import java.sql.Driver;
 import java.sql.DriverManager;
 import java.sql.SQLException;
@@ -15,7 +16,7 @@ import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The URL and credentials for reading a database's change log. That needs a replication connection, which no pool provides.
+ * The URL and credentials for a connection that no pool provides: one that reads the change log, or probes the database.
  *
  * @param user null if the URL has it
  * @param password null if the URL has it, or none is needed
@@ -56,6 +57,28 @@ public record Login(
                 nonEmptyOr(invokeFirstGetter(pool, "getUsername", "getUser"), fallback.user),
                 password != null ? password : nonEmptyOr(invokeFirstGetter(pool, "getPassword"), null),
                 driverProperties);
+    }
+
+    /** The URL and user that a connection of this DataSource reports. */
+    public static Login fromMetaData(Connection connection, boolean isMysql) throws SQLException {
+        DatabaseMetaData metaData = connection.getMetaData();
+        // MySQL's driver adds the client's host.
+        String user = isMysql ? metaData.getUserName().replaceFirst("@[^@]*$", "") : metaData.getUserName();
+        return new Login(metaData.getURL(), user, null, new Properties());
+    }
+
+    /** Whether a server answers. A refusal of the login is an answer, so the password need not be known. */
+    public boolean reachesServer() {
+        String timeout = url.startsWith("jdbc:postgresql:") ? "2" : "2000";
+        Map<String, String> timeouts =
+                url.startsWith("jdbc:h2:") ? Map.of() : Map.of("connectTimeout", timeout, "socketTimeout", timeout);
+        // A pooler accepts connections without its database, so it takes a round trip.
+        try (Connection connection = connect(timeouts)) {
+            return connection.isValid(2);
+        } catch (SQLException e) {
+            // 08004 is a rejection by the server. 57P0x: PostgreSQL starts or stops. 90067: H2's connection is broken.
+            return !String.valueOf(e.getSQLState()).matches("08(?!004)...|57P0[123]|90067");
+        }
     }
 
     private static Object unwrapped(DataSource source) {

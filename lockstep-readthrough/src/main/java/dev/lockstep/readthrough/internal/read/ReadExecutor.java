@@ -29,6 +29,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -73,8 +74,10 @@ public final class ReadExecutor<K, V> {
     private final LoadExecutor<K, V> loads;
     private final TimeAndRandom timeAndRandom;
     private final HitListener<K> hitListener;
+    private final @Nullable StaleValues<V> staleValues;
 
     public final LongAdder hits = new LongAdder();
+    public final LongAdder staleHits = new LongAdder();
     /** Counts reads whose value was loaded but not cached. */
     public final LongAdder unfilled = new LongAdder();
 
@@ -118,6 +121,9 @@ public final class ReadExecutor<K, V> {
 
         @Nullable
         EntryReply cachedGeneration;
+
+        @Nullable
+        Supplier<@Nullable LookupResult<V>> pendingStale;
 
         @Nullable
         V value;
@@ -191,8 +197,23 @@ public final class ReadExecutor<K, V> {
                 case CLAIM_INVALID_ENTRY ->
                     pendingReply = entries.compareAndSet(
                             valueKey.key(), state.expectedEntry(), state.newEntry(), spec.claimTtlMillis());
+                case LOAD_UNCACHED -> pendingStale = staleValues == null ? null : staleValues.lookUp(keyspace, keyText);
                 default -> {}
             }
+        }
+
+        /** A read that would bypass Redis gets a stale value instead, if the reason is an outage of the database. */
+        boolean tryCompleteAsStale() {
+            if (staleValues == null || state.nextStep() != ReadState.Step.LOAD_UNCACHED) {
+                return false;
+            }
+            LookupResult<V> stale = (pendingStale == null ? staleValues.lookUp(keyspace, keyText) : pendingStale).get();
+            if (stale != null) {
+                value = stale.value();
+                hits.increment();
+                staleHits.increment();
+            }
+            return stale != null;
         }
 
         private CompletionStage<EntryReply> getOrClaim() {
@@ -384,11 +405,12 @@ public final class ReadExecutor<K, V> {
             RedisEntries entries,
             UnresponsiveShards unresponsiveShards,
             LoadExecutor<K, V> loads,
+            @Nullable StaleValues<V> staleValues,
             TimeAndRandom timeAndRandom,
             Warnings warnings,
             HitListener<K> hitListener) {
         this.spec = spec;
-
+        this.staleValues = staleValues;
         this.gate = gate;
         this.entries = entries;
         this.loads = loads;
@@ -406,6 +428,9 @@ public final class ReadExecutor<K, V> {
     public @Nullable V get(Keyspace keyspace, K key) {
         Read read = new Read(keyspace, key);
         if (costMonitor.isBypassed(read.valueKey)) {
+            if (read.tryCompleteAsStale()) {
+                return read.value;
+            }
             unfilled.increment();
             return Payload.decode(loads.loadDirectly(key).payload(), keyspace.codec(spec));
         }
@@ -470,13 +495,14 @@ public final class ReadExecutor<K, V> {
         ReadState peeked = guardMissing
                 ? null
                 : ReadOnlyLookup.peek(read.state, read.valueKey, read.generationKey, unresponsiveShards::read);
-        if (peeked != null && read.parentFingerprint.join() != null) {
-            read.state = peeked;
-            if (tryCompleteAsHit(read)) {
-                return LookupResult.found(read.value);
-            }
+        if (peeked != null) {
+            read.state = read.parentFingerprint.join() == null
+                    ? read.state.afterGetOrClaim(EntryReply.UNAVAILABLE, EntryReply.UNAVAILABLE)
+                    : peeked;
         }
-        return LookupResult.missing(null, keyspace.codec(spec));
+        return tryCompleteAsHit(read)
+                ? LookupResult.found(read.value)
+                : LookupResult.missing(null, keyspace.codec(spec));
     }
 
     private void runToCompletion(List<Read> reads) {
@@ -499,7 +525,7 @@ public final class ReadExecutor<K, V> {
 
     private boolean tryCompleteAsHit(Read read) {
         if (read.state.nextStep() != ReadState.Step.HIT) {
-            return false;
+            return read.tryCompleteAsStale();
         }
         String payload = String.valueOf(read.state.payload());
         try {

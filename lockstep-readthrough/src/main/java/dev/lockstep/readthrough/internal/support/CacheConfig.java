@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param absenceMillis how long to cache that a key has no value
  * @param maxWaitNanos how long a read waits for another caller's load of the same key
  * @param refreshAheadMillis how long before its expiry a value is refreshed; 0 for never
+ * @param staleIfErrorNanos how long cached values are returned during an outage of the database; 0 for not at all
  * @param mayBypass whether keys for which the cache is slower than the database may bypass it
  * @param replicas whether loads may run on a database replica; null if not set
  * @param followSpec null unless the cache is invalidated from the database's change log
@@ -27,6 +28,7 @@ public record CacheConfig<V>(
         long maxLoadMillis,
         long maxWaitNanos,
         long refreshAheadMillis,
+        long staleIfErrorNanos,
         boolean mayBypass,
         @Nullable Boolean replicas,
         @Nullable FollowSpec followSpec,

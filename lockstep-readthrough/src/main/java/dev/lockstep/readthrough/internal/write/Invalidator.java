@@ -212,6 +212,11 @@ public final class Invalidator {
         return gate.nearWaitNanos(keyspace.leaseId());
     }
 
+    /** Call it if a deletion has failed, so that an outage of the database does not keep its value in use. */
+    public void revokeStaleReads() {
+        gate.snapshots().revokeStaleReads();
+    }
+
     public boolean hasSameDatabase(Invalidator other) {
         return gate == other.gate;
     }
@@ -223,8 +228,15 @@ public final class Invalidator {
         GateState gateState = gate.lastKnownState();
         for (int slot : state.pendingSlots()) {
             List<String> keys = keysBySlot.get(slot);
-            if (keys != null && !gateState.epochAt(slot).isClosed()) {
-                pendingDeletes.put(slot, entries.delete(keys));
+            GateState.SlotEpoch epoch = gateState.epochAt(slot);
+            if (keys != null && !epoch.isClosed()) {
+                pendingDeletes.put(slot, entries.delete(keys).thenApply(replicationId -> {
+                    // If the database is away too, the slot cannot be closed, and Redis may come back with the value.
+                    if (!epoch.hasReplicationId(replicationId)) {
+                        gate.snapshots().revokeStaleReads();
+                    }
+                    return replicationId;
+                }));
             }
         }
         return pendingDeletes;

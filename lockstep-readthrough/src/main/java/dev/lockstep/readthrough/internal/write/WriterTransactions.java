@@ -103,8 +103,8 @@ public final class WriterTransactions {
 
     private GateSnapshot toSnapshot(String row, long queriedAtNanos) throws DatabaseException {
         int space = row.indexOf(' ');
-        return gate.updateWriterSnapshot(
-                Long.parseLong(row.substring(0, space)), row.substring(space + 1), queriedAtNanos);
+        return gate.snapshots()
+                .updateForWriter(Long.parseLong(row.substring(0, space)), row.substring(space + 1), queriedAtNanos);
     }
 
     private String readGateInTransaction(Connection transaction) throws SQLException {

@@ -29,7 +29,9 @@ final class Exploration<W> {
         /** It shows nothing that was not committed. */
         U,
         /** As {@link #S}, for what a near cache shows. */
-        N
+        N,
+        /** A stale read shows nothing older than what was committed before the outage, or by a writer that deleted in its Redis. */
+        O
     }
 
     interface Model<W> {

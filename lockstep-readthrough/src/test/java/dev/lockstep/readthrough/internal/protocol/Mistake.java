@@ -40,5 +40,13 @@ enum Mistake {
     /** A writer that clears the cache does not wait until nobody remembers its name. */
     DOES_NOT_WAIT_FOR_NAMES,
     /** A near cache shows what it has read in another history than the gate names. */
-    KEEPS_NEAR_OF_ANY_HISTORY
+    KEEPS_NEAR_OF_ANY_HISTORY,
+    /** A stale read accepts a reply of another history than its last gate names. */
+    STALE_OF_ANY_HISTORY,
+    /** A stale read takes a missing name of the cache for one that has only expired. */
+    STALE_WITHOUT_NAME,
+    /** A stale read accepts a name that was retired before its outage began. */
+    STALE_BY_ANY_RETIRED_NAME,
+    /** A process that cannot reach the database extends the name of the cache instead of retiring it. */
+    EXTENDS_PROOF_IN_OUTAGE
 }

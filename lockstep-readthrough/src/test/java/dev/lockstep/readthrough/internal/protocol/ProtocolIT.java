@@ -2,6 +2,7 @@ package dev.lockstep.readthrough.internal.protocol;
 
 import static dev.lockstep.readthrough.internal.protocol.Exploration.Invariant.E;
 import static dev.lockstep.readthrough.internal.protocol.Exploration.Invariant.N;
+import static dev.lockstep.readthrough.internal.protocol.Exploration.Invariant.O;
 import static dev.lockstep.readthrough.internal.protocol.Exploration.Invariant.P;
 import static dev.lockstep.readthrough.internal.protocol.Exploration.Invariant.R;
 import static dev.lockstep.readthrough.internal.protocol.Exploration.Invariant.S;
@@ -68,14 +69,22 @@ class ProtocolIT {
                 Arguments.of(
                         "a cache is cleared whose name is remembered, with two writers",
                         Scope.of(1, 2, 0, 0, Trouble.CLEARING, Trouble.REMEMBERED_NAMES)),
-                Arguments.of("a slot moves there and back", Scope.of(1, 1, 1, 3, Trouble.MOVES)));
+                Arguments.of("a slot moves there and back", Scope.of(1, 1, 1, 3, Trouble.MOVES)),
+                Arguments.of("stale reads", Scope.of(1, 2, 1, 1, Trouble.OUTAGE)),
+                Arguments.of(
+                        "stale reads, Redis is away, a partition",
+                        Scope.of(1, 1, 1, 2, Trouble.OUTAGE, Trouble.AWAY, Trouble.PARTITION)),
+                Arguments.of("stale reads of a followed cache", Scope.of(1, 1, 0, 0, Trouble.OUTAGE, Trouble.CLEARING)),
+                Arguments.of(
+                        "stale reads of a followed cache, a failover",
+                        Scope.of(0, 2, 1, 1, Trouble.OUTAGE, Trouble.CLEARING)));
     }
 
     @Tag("full")
     @ParameterizedTest(name = "{0}")
     @MethodSource("scopes")
     void holds(String name, Scope scope) {
-        Exploration<World> exploration = explore(name, new Model(scope));
+        Exploration<?> exploration = explore(name, modelOf(scope));
         assertThat(exploration.broken()).as(() -> traces(exploration)).isEmpty();
         assertThat(exploration.isUseful())
                 .as("shows the newest commit after all")
@@ -95,6 +104,9 @@ class ProtocolIT {
             case DOES_NOT_WAIT_FOR_NEAR -> Scope.of(1, 1, 0, 0, Trouble.NEAR);
             case KEEPS_NEAR_OF_ANY_HISTORY -> Scope.of(1, 1, 1, 1, Trouble.NEAR);
             case NUMBER_BY_SHARD, FOLLOWS_ASK -> Scope.of(1, 1, 1, 3, Trouble.MOVES);
+            case STALE_OF_ANY_HISTORY -> Scope.of(1, 1, 1, 0, Trouble.OUTAGE);
+            case STALE_WITHOUT_NAME, STALE_BY_ANY_RETIRED_NAME, EXTENDS_PROOF_IN_OUTAGE ->
+                Scope.of(0, 1, 0, 0, Trouble.OUTAGE, Trouble.CLEARING);
             default -> Scope.of(1, 1, 0, 0);
         };
         Set<Invariant> expected = switch (mistake) {
@@ -102,10 +114,12 @@ class ProtocolIT {
             case DOES_NOT_WAIT -> EnumSet.of(S, P, R);
             case FILLS_OWN_CHANGES -> EnumSet.of(U);
             case DOES_NOT_WAIT_FOR_NEAR, KEEPS_NEAR_OF_ANY_HISTORY -> EnumSet.of(N);
+            case STALE_OF_ANY_HISTORY, STALE_WITHOUT_NAME, STALE_BY_ANY_RETIRED_NAME -> EnumSet.of(O);
+            case EXTENDS_PROOF_IN_OUTAGE -> EnumSet.of(S, R, E, O);
             default -> EnumSet.of(S, R, E);
         };
         String name = mistake.name().toLowerCase(Locale.ROOT).replace('_', ' ');
-        assertThat(explore(name, new Model(scope.with(mistake))).broken()).containsExactlyElementsOf(expected);
+        assertThat(explore(name, modelOf(scope.with(mistake))).broken()).containsExactlyElementsOf(expected);
     }
 
     /** The one known way to something old: why a slot needs a new number after a move that was given up. */
@@ -121,6 +135,10 @@ class ProtocolIT {
                 .containsExactly(S, R, E);
         assertThat(explore("delayed double delete", Usual.DELAYED_DOUBLE_DELETE).broken())
                 .containsExactly(S, R, E);
+    }
+
+    private static Exploration.Model<?> modelOf(Scope scope) {
+        return scope.has(Trouble.OUTAGE) ? new Outages(scope) : new Model(scope);
     }
 
     private static <W> Exploration<W> explore(String name, Exploration.Model<W> model) {

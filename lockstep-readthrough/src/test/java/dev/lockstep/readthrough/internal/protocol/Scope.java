@@ -36,7 +36,9 @@ record Scope(int readers, int writers, int failovers, int changes, Set<Trouble> 
         /** Near caches show what they have heard of last. */
         NEAR,
         /** Readers may go by a name of the cache that they remember. */
-        REMEMBERED_NAMES
+        REMEMBERED_NAMES,
+        /** One process loses the database, and makes stale reads. */
+        OUTAGE
     }
 
     static Scope of(int readers, int writers, int failovers, int changes, Trouble... troubles) {

@@ -214,6 +214,11 @@ record World(
         return new World(newest, shards, failovers, owner, moving, moves, gates, version, readers, next);
     }
 
+    /** A commit of which nobody tells the cache. */
+    World withSilentCommit() {
+        return new World(committed + 1, shards, failovers, owner, moving, moves, gates, version, readers, writers);
+    }
+
     static <T> List<T> replaced(List<T> list, int i, T element) {
         List<T> result = new ArrayList<>(list);
         result.set(i, element);

@@ -10,6 +10,7 @@ import dev.lockstep.spring.internal.ExtendedManagers;
 import dev.lockstep.spring.internal.follow.FollowedMethods;
 import dev.lockstep.spring.internal.jdbc.ValueSource;
 import dev.lockstep.spring.internal.key.KeyResolver;
+import java.time.Duration;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
@@ -93,6 +94,13 @@ public final class CacheGroup {
         return settings.follow().isEmpty()
                 ? levelSetting()
                 : propertyPrefix() + ".follow=" + String.join(",", settings.follow());
+    }
+
+    /** Null unless it is set and has an effect: at the other levels, a hit never needs the database. */
+    @Nullable
+    Duration staleIfError() {
+        Duration limit = settings.staleIfError();
+        return settings.database() == Level.NEVER_OLDER && limit != null && !limit.isZero() ? limit : null;
     }
 
     /** Whether an explicit {@code Cache.put} after a miss may store its value, instead of evicting the key. */

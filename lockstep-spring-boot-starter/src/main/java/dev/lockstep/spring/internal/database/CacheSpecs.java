@@ -60,6 +60,14 @@ final class CacheSpecs {
                 .agreement(level == Level.SOON_EQUAL ? Agreement.SOON_EQUAL : Agreement.NEVER_OLDER)
                 .expiry(expiry)
                 .absence(!isSingleCache || springFormat.isAllowNullValues() ? nullTtl : Duration.ZERO);
+        Duration staleIfError = group.staleIfError();
+        if (staleIfError != null) {
+            try {
+                spec = spec.staleIfError(staleIfError);
+            } catch (IllegalArgumentException e) {
+                throw new IllegalStateException(group.propertyPrefix() + ".stale-if-error: " + e.getMessage(), e);
+            }
+        }
         Map<String, Near> nearCaches = Binder.get(environment)
                 .bind(
                         "lockstep.near-cache",

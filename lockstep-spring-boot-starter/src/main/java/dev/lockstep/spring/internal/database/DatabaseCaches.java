@@ -21,6 +21,7 @@ import dev.lockstep.spring.internal.jdbc.ValueSource;
 import dev.lockstep.spring.internal.jdbc.ValueSources;
 import dev.lockstep.spring.internal.key.KeyResolver;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
@@ -135,6 +136,7 @@ public final class DatabaseCaches
         groups.forEach((pattern, group) -> {
             Named settings = group.settings;
             String source = sources.dataSourceNameOf(group);
+            Duration staleIfError = group.staleIfError();
             caches.put(
                     pattern,
                     group.levelName()
@@ -145,6 +147,7 @@ public final class DatabaseCaches
                             + (settings.rollout() ? ", rollout" : "")
                             + (group.fillsOnPut() ? ", fill-on-put" : "")
                             + (settings.strict() ? ", strict" : "")
+                            + (staleIfError == null ? "" : ", stale-if-error " + staleIfError.toSeconds() + " s")
                             + describeMatches(pattern)
                             + (patternsWithoutCacheable.contains(pattern) ? " (no @Cacheable names it)" : ""));
             if (group.followedMethods != null) {
@@ -177,6 +180,11 @@ public final class DatabaseCaches
             } else if (settings.database() == Level.PREPARE
                     && !settings.follow().isEmpty()) {
                 ineffective.put(property + ".follow", "the cache is on prepare");
+            }
+            if (settings.staleIfError() != null
+                    && settings.database() != null
+                    && settings.database() != Level.NEVER_OLDER) {
+                ineffective.put(property + ".stale-if-error", "only the hits of a never-older cache need the database");
             }
         });
         return ineffective;

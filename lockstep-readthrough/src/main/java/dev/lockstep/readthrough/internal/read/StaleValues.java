@@ -1,0 +1,113 @@
+package dev.lockstep.readthrough.internal.read;
+
+import dev.lockstep.readthrough.internal.follow.TokenKeeper;
+import dev.lockstep.readthrough.internal.format.KeyText;
+import dev.lockstep.readthrough.internal.format.Payload;
+import dev.lockstep.readthrough.internal.gate.OutageDetector;
+import dev.lockstep.readthrough.internal.protocol.EntryReply;
+import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
+import dev.lockstep.readthrough.internal.protocol.GateState.SlotEpoch;
+import dev.lockstep.readthrough.internal.protocol.ReadState;
+import dev.lockstep.readthrough.internal.protocol.StaleIfError;
+import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.ParentToken;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
+import dev.lockstep.readthrough.internal.support.CacheConfig;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Performs the I/O of the reads that {@link StaleIfError} allows during an outage of the database. Thread-safe. */
+public final class StaleValues<V> {
+
+    private static final Logger log = LoggerFactory.getLogger(StaleValues.class);
+
+    private final CacheConfig<V> spec;
+    private final StaleIfError policy;
+    private final OutageDetector outages;
+    /** Null unless the cache follows the log. */
+    private final @Nullable TokenKeeper keeper;
+
+    private final UnresponsiveShards shards;
+    /** Identifies the last outage that was logged, by its snapshot. */
+    private final AtomicLong loggedOutage = new AtomicLong();
+
+    public StaleValues(
+            CacheConfig<V> spec,
+            StaleIfError policy,
+            OutageDetector outages,
+            @Nullable TokenKeeper keeper,
+            UnresponsiveShards shards) {
+        this.spec = spec;
+        this.policy = policy;
+        this.outages = outages;
+        this.keeper = keeper;
+        this.shards = shards;
+    }
+
+    /**
+     * Sends the commands for a key. The supplier waits for their replies, and gives null if there is no outage or no valid value.
+     */
+    Supplier<@Nullable LookupResult<V>> lookUp(Keyspace keyspace, KeyText keyText) {
+        GateSnapshot last = outages.snapshotDuringOutage(policy);
+        if (last == null || (keyText.isNormalized() && !last.state().allowsNormalizedKeys())) {
+            return () -> null;
+        }
+        RedisKey valueKey = keyspace.valueKey(keyText);
+        RedisKey generationKey = keyspace.generationKeyFor(valueKey);
+        ReadState start =
+                ReadState.start(last.state(), valueKey.slot(), generationKey.slot(), "", keyspace.generationPolicy());
+        CompletableFuture<@Nullable String> payload = read(valueKey, last)
+                .thenCombine(
+                        read(generationKey, last),
+                        (value, generation) -> StaleIfError.payload(start, value, generation));
+        CompletableFuture<@Nullable String> fingerprint = fingerprintOf(keyspace, keyText, last);
+        return () -> decode(keyspace, payload.join(), fingerprint.join(), last);
+    }
+
+    /** Completes with null if a token of a parent is missing or invalid. */
+    private CompletableFuture<@Nullable String> fingerprintOf(Keyspace keyspace, KeyText keyText, GateSnapshot last) {
+        CompletableFuture<@Nullable String> fingerprint = CompletableFuture.completedFuture(keyText.fingerprint());
+        for (ParentToken parent : keyspace.parentTokens()) {
+            SlotEpoch epoch = last.state().epochAt(parent.key().slot());
+            fingerprint = fingerprint.thenCombine(
+                    read(parent.key(), last),
+                    (before, reply) -> ParentGenerations.append(
+                            before, ParentGenerations.validGeneration(reply, epoch, parent.policy())));
+        }
+        return fingerprint;
+    }
+
+    private CompletableFuture<EntryReply> read(RedisKey key, GateSnapshot last) {
+        if (last.state().epochAt(key.slot()).isClosed() || shards.shouldSkip(key)) {
+            return CompletableFuture.completedFuture(EntryReply.UNAVAILABLE);
+        }
+        return shards.read(key)
+                .thenApply(reply -> StaleIfError.restore(reply, keeper == null ? null : keeper.seenAlive(key, last)))
+                .toCompletableFuture();
+    }
+
+    private @Nullable LookupResult<V> decode(
+            Keyspace keyspace, @Nullable String payload, @Nullable String fingerprint, GateSnapshot last) {
+        if (payload == null || fingerprint == null) {
+            return null;
+        }
+        V value;
+        try {
+            value = Payload.decodeVerified(payload, fingerprint, keyspace.codec(spec));
+        } catch (RuntimeException e) {
+            return null; // a parent was cleared, or another release of the application wrote it
+        }
+        if (loggedOutage.getAndSet(last.queriedAtNanos()) != last.queriedAtNanos()) {
+            log.warn(
+                    "The database cannot be reached, so the cache {} returns values that may be stale, for at most {} s",
+                    keyspace,
+                    TimeUnit.NANOSECONDS.toSeconds(policy.limitNanos()));
+        }
+        return LookupResult.found(value);
+    }
+}
