@@ -69,6 +69,9 @@ public final class ReadThrough<K, V> {
     /** Null if any rule may apply. */
     private final @Nullable KeyOrigin<K> keyOrigin;
 
+    /** Whether this view's namespace is known to be no tenant's. */
+    private final boolean readsDefaultSchema;
+
     /** Builds the Redis keys of this object's namespace. */
     private final Keyspace keyspace;
 
@@ -95,6 +98,7 @@ public final class ReadThrough<K, V> {
         namespacePolicy = components.namespacePolicy();
         followed = components.followed();
         keyOrigin = null;
+        readsDefaultSchema = false;
         keyspace = components.keyspace();
         loads = components.loads();
         nanoClock = components.nanoClock();
@@ -106,8 +110,10 @@ public final class ReadThrough<K, V> {
         invalidator = components.invalidator();
     }
 
-    private ReadThrough(ReadThrough<K, V> root, Keyspace keyspace, @Nullable KeyOrigin<K> keyOrigin) {
+    private ReadThrough(
+            ReadThrough<K, V> root, Keyspace keyspace, @Nullable KeyOrigin<K> keyOrigin, boolean readsDefaultSchema) {
         this.root = root;
+        this.readsDefaultSchema = readsDefaultSchema;
         this.keyOrigin = keyOrigin;
         followed = root.followed;
         this.keyspace = keyspace;
@@ -136,12 +142,12 @@ public final class ReadThrough<K, V> {
                             + " Create it without one, and use lookUp(key)");
         }
         Keyspace other = root.keyspace.forNamespace(namespace, namespacePolicy);
-        return other == root.keyspace && keyOrigin == null ? root : new ReadThrough<>(root, other, keyOrigin);
+        return other == root.keyspace && keyOrigin == null ? root : new ReadThrough<>(root, other, keyOrigin, false);
     }
 
     /** As {@link #in(Namespace)}, for a namespace whose values have another format than the cache's {@link CacheSpec} says. */
     public ReadThrough<K, V> in(Namespace namespace, ValueCodec<V> codec) {
-        return new ReadThrough<>(root, in(namespace).keyspace.withCodec(codec), keyOrigin);
+        return new ReadThrough<>(root, in(namespace).keyspace.withCodec(codec), keyOrigin, false);
     }
 
     /**
@@ -159,7 +165,17 @@ public final class ReadThrough<K, V> {
      * @param columnValues restores a key as the application has built it: a value, a text, or a list of values
      */
     public ReadThrough<K, V> followedBy(List<FollowRule> rules, String prefix, Function<? super K, ?> columnValues) {
-        return new ReadThrough<>(root, keyspace, new KeyOrigin<>(List.copyOf(rules), prefix, columnValues));
+        return new ReadThrough<>(
+                root, keyspace, new KeyOrigin<>(List.copyOf(rules), prefix, columnValues), readsDefaultSchema);
+    }
+
+    /**
+     * Declares that the values of this view's namespace come from the default schema, as those of the default namespace do. Otherwise a
+     * {@linkplain CacheSpec#follow followed} cache whose rules name no schema takes the namespace for a tenant, who may have other tables of
+     * the same names, and keeps its values only for the bound.
+     */
+    public ReadThrough<K, V> fromDefaultSchema() {
+        return new ReadThrough<>(root, keyspace, keyOrigin, true);
     }
 
     private Keyspace keyspaceOf(K key) {
@@ -167,10 +183,15 @@ public final class ReadThrough<K, V> {
             return keyspace;
         }
         return keyOrigin == null
-                ? followed.tokens().keyspaceFor(keyspace, key, keyspace.namespace(), key, null)
+                ? followed.tokens().keyspaceFor(keyspace, key, keyspace.namespace(), key, null, readsDefaultSchema)
                 : followed.tokens()
                         .keyspaceFor(
-                                keyspace, key, keyOrigin.prefix, keyOrigin.columnValues.apply(key), keyOrigin.rules);
+                                keyspace,
+                                key,
+                                keyOrigin.prefix,
+                                keyOrigin.columnValues.apply(key),
+                                keyOrigin.rules,
+                                readsDefaultSchema);
     }
 
     /**

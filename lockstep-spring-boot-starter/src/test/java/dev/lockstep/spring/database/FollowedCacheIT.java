@@ -21,6 +21,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.springframework.boot.actuate.health.Health;
 import org.springframework.boot.actuate.health.HealthIndicator;
 import org.springframework.boot.actuate.health.Status;
+import org.springframework.cache.Cache;
 import org.springframework.context.ConfigurableApplicationContext;
 
 /** One property makes a cache follow the database's log. */
@@ -74,6 +75,34 @@ class FollowedCacheIT {
                     .contains("bound 600000 ms", "this process follows")
                     .doesNotContain("annotation");
             Released.hasMeters("follow-meters", shop);
+        }
+    }
+
+    @Test
+    void aPatternKeepsTheValuesOfAnnotatedNamesBeyondTheBound() {
+        if (!Shop.ON_MYSQL) {
+            TestDatabase.runAt(database, "create publication lockstep for table product");
+        }
+        try (ConfigurableApplicationContext shop = Shop.start(
+                redis,
+                database,
+                Shop.class,
+                "lockstep.cache.[price*].follow=product(id)",
+                "lockstep.database.create-tables=true",
+                "lockstep.follow.bound=4s")) {
+            Shop.Prices prices = shop.getBean(Shop.Prices.class);
+            HealthIndicator indicator = shop.getBean("redisHealthIndicator", HealthIndicator.class);
+            await().atMost(PATIENCE).until(() -> indicator.health().toString().contains("proven"));
+            Cache annotated = Shop.cache(shop, "prices");
+            Cache ofTenant = Shop.cache(shop, "prices-acme");
+            Shop.fill(annotated, 1, () -> prices.of(1));
+            Shop.fill(ofTenant, 1, () -> ofTenant.get(1, () -> prices.loadDirectly(1)));
+
+            await().atMost(PATIENCE).until(() -> ofTenant.get(1) == null);
+            assertThat(annotated.get(1)).isNotNull();
+
+            TestDatabase.runAt(database, "update product set price = 11 where id = 1");
+            await().atMost(PATIENCE).until(() -> prices.of(1) == 11);
         }
     }
 

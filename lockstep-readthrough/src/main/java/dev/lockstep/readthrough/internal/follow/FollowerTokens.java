@@ -122,13 +122,15 @@ public final class FollowerTokens {
      *
      * @param columnValues the key as the rules see it
      * @param applicableRules null for all
+     * @param readsDefaultSchema whether the caller knows that the namespace is no tenant's
      */
     public Keyspace keyspaceFor(
             Keyspace keyspace,
             Object key,
             String prefix,
             Object columnValues,
-            @Nullable List<FollowRule> applicableRules) {
+            @Nullable List<FollowRule> applicableRules,
+            boolean readsDefaultSchema) {
         boolean inDefaultNamespace = keyspace.namespace().equals(root.namespace());
         List<ParentToken> tokens = new ArrayList<>(0);
         for (Table table : tablesByName.values()) {
@@ -150,7 +152,7 @@ public final class FollowerTokens {
             return keyspace;
         }
         tokens.add(proof);
-        if (!inDefaultNamespace && unproven != null) {
+        if (!inDefaultNamespace && !readsDefaultSchema && unproven != null) {
             tokens.add(unproven);
             warnings.warnOnce(
                     "Values of the cache {} under another prefix live at most the bound, since its rules do not say which tables that"

@@ -11,11 +11,13 @@ import dev.lockstep.spring.internal.follow.FollowedMethods;
 import dev.lockstep.spring.internal.jdbc.ValueSource;
 import dev.lockstep.spring.internal.key.KeyResolver;
 import java.time.Duration;
+import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.springframework.util.function.SingletonSupplier;
 
@@ -35,6 +37,7 @@ public final class CacheGroup {
     private final ExtendedManagers managers;
     private final Set<String> loggedTopics = ConcurrentHashMap.newKeySet();
     private final SingletonSupplier<KeyResolver> rootResolver = SingletonSupplier.of(this::createRootResolver);
+    private volatile Set<String> startupPrefixes = Set.of();
 
     CacheGroup(
             String pattern,
@@ -134,6 +137,21 @@ public final class CacheGroup {
                 definition,
                 definition.client() == managers.defaultClient() ? "" : definition.managerName(),
                 rootResolver());
+    }
+
+    /**
+     * Computes the prefixes that these caches would have at the start if each were configured by its exact name. Pass only names that
+     * annotations state: one that is computed in a call may hold a tenant.
+     */
+    void recordStartupPrefixes(List<String> names) {
+        startupPrefixes = names.stream()
+                .map(name -> resolverFor(managers.define(name)).prefixWithoutTenant())
+                .collect(Collectors.toUnmodifiableSet());
+    }
+
+    /** Whether this is the prefix that one of the group's caches has without a tenant. */
+    public boolean isStartupPrefix(String prefix) {
+        return startupPrefixes.contains(prefix);
     }
 
     /** True once per topic, for all caches of the group together. */

@@ -162,12 +162,16 @@ public final class DatabaseCaches
         if (!CacheNames.hasWildcard(pattern)) {
             return "";
         }
+        List<String> matches = annotatedNames(pattern);
+        return matches.isEmpty() ? "" : ", covers " + matches;
+    }
+
+    private List<String> annotatedNames(String pattern) {
         CacheNames names = names();
-        List<String> matches = managers.operations().keySet().stream()
+        return managers.operations().keySet().stream()
                 .filter(name -> pattern.equals(names.match(name, true)))
                 .sorted()
                 .toList();
-        return matches.isEmpty() ? "" : ", covers " + matches;
     }
 
     @Override
@@ -312,6 +316,9 @@ public final class DatabaseCaches
         for (CacheGroup group : groups.values()) {
             if (group.followedMethods != null) {
                 group.followedMethods.register(methods.obtain().stream());
+            }
+            if (!group.settings.follow().isEmpty() && CacheNames.hasWildcard(group.pattern)) {
+                group.recordStartupPrefixes(annotatedNames(group.pattern));
             }
             if (patternsWithoutAnnotation.contains(group.pattern) && !group.fillsOnPut()) {
                 log.warn(

@@ -129,6 +129,11 @@ public final class KeyResolver {
                 orElse(() -> namespaceNameOf(prefix, KeyLayout.SEPARATE), shared + SEPARATE_SUFFIX));
     }
 
+    /** The prefix of this cache on a thread that has no tenant, as at the start. */
+    public String prefixWithoutTenant() {
+        return orElse(springFormat::prefix, springFormat.getName() + "::");
+    }
+
     /** The application's functions may throw on a thread without a tenant. */
     private static String orElse(Supplier<String> computed, String fallback) {
         try {
@@ -161,6 +166,9 @@ public final class KeyResolver {
     public ReadThrough<Object, Object> view(
             ReadThrough<Object, Object> readThrough, ResolvedKey key, @Nullable BeanMethod caller) {
         ReadThrough<Object, Object> view = view(readThrough, key.namespace());
+        if (group.isStartupPrefix(key.prefix())) {
+            view = view.fromDefaultSchema();
+        }
         FollowedMethods methods = group.followedMethods;
         return methods == null
                 ? view
