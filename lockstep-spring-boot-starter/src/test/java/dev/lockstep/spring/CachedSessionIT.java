@@ -38,6 +38,7 @@ class CachedSessionIT {
             pod(servers)
                     .run(writer -> pod(servers).run(reader -> {
                         cache(writer).put("apple", "old");
+                        factory(reader).lockstep().primary().sync().ping(); // opens the connection for its commands
                         List<LinkConnection> others =
                                 servers.clientLink(servers.primary()).connections();
                         SimpleMeterRegistry meters = new SimpleMeterRegistry();
