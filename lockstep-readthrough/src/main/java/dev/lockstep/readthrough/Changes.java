@@ -99,19 +99,23 @@ public final class Changes {
      * @return how long the caller must wait before it commits
      */
     public Duration prepareCommit(Connection transaction) throws SQLException {
-        long leaseNanos = invalidate(Objects.requireNonNull(transaction, "transaction"), true);
+        return invalidateWithoutWaiting(Objects.requireNonNull(transaction, "transaction"));
+    }
+
+    private Duration invalidateWithoutWaiting(@Nullable Connection transaction) throws SQLException {
+        long waitNanos = invalidate(transaction, true);
         // Drop the keys from this process's near caches at once.
         keysByCache.forEach((cache, keysByLock) -> keysByLock.values().forEach(cache::evictNear));
-        return Duration.ofNanos(leaseNanos);
+        return Duration.ofNanos(waitNanos);
     }
 
     /**
-     * Invalidates the keys of never-older caches, and returns in nanoseconds how long near caches may still serve them.
+     * Invalidates the keys of never-older caches, and returns in nanoseconds how long reads may still get their values.
      *
      * @param transaction null if the changes are already committed
-     * @param deferLeaseWait whether the caller waits for that time itself
+     * @param deferWait whether the caller waits for that time itself
      */
-    private long invalidate(@Nullable Connection transaction, boolean deferLeaseWait) throws SQLException {
+    private long invalidate(@Nullable Connection transaction, boolean deferWait) throws SQLException {
         Map<Integer, List<RedisKey>> keysByLock = new HashMap<>();
         // A lease ID is the key under which the database records a cache's near-cache lease.
         Set<Integer> leaseIds = new HashSet<>();
@@ -149,7 +153,7 @@ public final class Changes {
                 invalidator.publishLockLocation();
             }
             // The invalidators share one database, so any of them can handle all keys.
-            return invalidators.get(0).invalidate(transaction, keysByLock, leaseIds, deferLeaseWait);
+            return invalidators.get(0).invalidate(transaction, keysByLock, leaseIds, deferWait);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new SQLTransientException(
@@ -163,11 +167,25 @@ public final class Changes {
      * @throws io.lettuce.core.RedisException if Redis cannot be reached: then older values may stay until they expire
      */
     public void afterCommit() {
-        keysByCache.forEach((cache, keysByLock) -> {
+        keysByCache.keySet().stream()
+                .filter(cache -> cache.invalidator() == null)
+                .forEach(this::delete);
+    }
+
+    /**
+     * As {@link #afterCommit}, for a caller that retries. It does not wait for a shard that is known to have no primary.
+     *
+     * @param timeout how long the deletion from each cache may take
+     * @return false if some keys may not have been deleted
+     */
+    public boolean tryAfterCommit(Duration timeout) {
+        boolean deleted = true;
+        for (ReadThrough<?, ?> cache : keysByCache.keySet()) {
             if (cache.invalidator() == null) {
-                delete(cache, keysByLock);
+                deleted &= cache.tryDelete(keysOf(cache), timeout);
             }
-        });
+        }
+        return deleted;
     }
 
     /**
@@ -177,7 +195,7 @@ public final class Changes {
      * @throws io.lettuce.core.RedisException if Redis cannot be reached: then older values may stay until they expire
      */
     public void afterwards() {
-        keysByCache.forEach(Changes::delete);
+        keysByCache.keySet().forEach(this::delete);
     }
 
     /**
@@ -190,18 +208,42 @@ public final class Changes {
      * @throws io.lettuce.core.RedisException if Redis cannot be reached, and a cache is soon-equal or cannot reach its database either
      */
     public void committed() {
-        try {
-            invalidate(null, false);
-        } catch (SQLException e) {
-            afterwards(); // the database is unreachable: just delete in Redis
-            keysByCache.keySet().forEach(ReadThrough::awaitNearLease);
-            return;
-        }
+        Duration wait = invalidateCommitted();
+        keysByCache.keySet().stream().findAny().ifPresent(cache -> cache.sleepUninterruptibly(wait.toNanos()));
         afterCommit();
     }
 
-    private static void delete(ReadThrough<?, ?> cache, Map<Integer, Set<RedisKey>> keysByLock) {
-        cache.delete(keysByLock.values().stream().flatMap(Set::stream).toList());
+    /**
+     * The part of {@link #committed} for never-older caches, without its wait. Several calls thus need to wait only once.
+     *
+     * @return how long reads may still get older values
+     * @throws io.lettuce.core.RedisException if neither Redis nor the database can be reached
+     */
+    public Duration invalidateCommitted() {
+        try {
+            return invalidateWithoutWaiting(null);
+        } catch (SQLException e) {
+            // The database is unreachable: just delete in Redis.
+            long leaseNanos = 0;
+            for (ReadThrough<?, ?> cache : keysByCache.keySet()) {
+                Invalidator invalidator = cache.invalidator();
+                if (invalidator != null) {
+                    delete(cache);
+                    leaseNanos = Math.max(leaseNanos, invalidator.leaseNanos());
+                }
+            }
+            return Duration.ofNanos(leaseNanos);
+        }
+    }
+
+    private void delete(ReadThrough<?, ?> cache) {
+        cache.delete(keysOf(cache));
+    }
+
+    private List<RedisKey> keysOf(ReadThrough<?, ?> cache) {
+        return keysByCache.getOrDefault(cache, Map.of()).values().stream()
+                .flatMap(Set::stream)
+                .toList();
     }
 
     private String cacheNames() {

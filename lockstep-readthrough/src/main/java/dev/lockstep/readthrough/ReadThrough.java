@@ -15,8 +15,10 @@ import dev.lockstep.readthrough.internal.redis.RecentGenerations;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
 import dev.lockstep.readthrough.internal.support.Warnings;
 import dev.lockstep.readthrough.internal.write.Invalidator;
+import io.lettuce.core.RedisException;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +27,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
+import java.util.function.IntPredicate;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -84,6 +87,8 @@ public final class ReadThrough<K, V> {
     private final @Nullable NearValues<K, V> near;
 
     private final View<String, String> redis;
+    /** Whether the topology shows a reachable primary for a slot. */
+    private final IntPredicate hasPrimary;
     /**
      * Locks and deletes keys before a commit, so that a never-older cache returns no value older than the last commit. Null for a
      * soon-equal (eventually consistent) cache, whose keys are deleted after the commit.
@@ -107,6 +112,7 @@ public final class ReadThrough<K, V> {
         refreshes = components.refreshes();
         near = components.near();
         redis = components.redis();
+        hasPrimary = components.hasPrimary();
         invalidator = components.invalidator();
     }
 
@@ -126,6 +132,7 @@ public final class ReadThrough<K, V> {
         refreshes = root.refreshes;
         near = root.near;
         redis = root.redis;
+        hasPrimary = root.hasPrimary;
         invalidator = root.invalidator;
     }
 
@@ -321,19 +328,43 @@ public final class ReadThrough<K, V> {
 
     void delete(Collection<RedisKey> redisKeys) {
         if (!redisKeys.isEmpty()) {
-            changeCount.increment();
             try {
-                deleteWithRetries(redisKeys.stream().map(RedisKey::key).toArray(String[]::new));
+                deleteWithRetries(namesOf(redisKeys));
             } catch (RuntimeException e) {
                 if (invalidator != null) {
                     invalidator.revokeStaleReads();
                 }
                 throw e;
             }
-            evictNear(redisKeys);
-            // After a clear, other processes may briefly use the deleted generation tokens from memory.
-            sleepUninterruptibly(RecentGenerations.writerWaitNanos(redisKeys));
+            onDeleted(redisKeys);
         }
+    }
+
+    /** Returns whether all keys are deleted. Skips those whose shard has no primary. */
+    boolean tryDelete(Collection<RedisKey> redisKeys, Duration timeout) {
+        List<RedisKey> reachable =
+                redisKeys.stream().filter(key -> hasPrimary.test(key.slot())).toList();
+        try {
+            if (!reachable.isEmpty()) {
+                redis.within(timeout).sync().del(namesOf(reachable));
+                onDeleted(reachable);
+            }
+            return reachable.size() == redisKeys.size();
+        } catch (RedisException e) {
+            warnings.warnOnce("A deletion from the cache {} failed: {}", keyspace, e.toString());
+            return false;
+        }
+    }
+
+    private static String[] namesOf(Collection<RedisKey> redisKeys) {
+        return redisKeys.stream().map(RedisKey::key).toArray(String[]::new);
+    }
+
+    private void onDeleted(Collection<RedisKey> redisKeys) {
+        changeCount.increment();
+        evictNear(redisKeys);
+        // After a clear, other processes may briefly use the deleted generation tokens from memory.
+        sleepUninterruptibly(RecentGenerations.writerWaitNanos(redisKeys));
     }
 
     void evictNear(Collection<RedisKey> redisKeys) {
@@ -342,13 +373,8 @@ public final class ReadThrough<K, V> {
         }
     }
 
-    /** Waits until the near caches of all processes have dropped the keys deleted so far. */
-    void awaitNearLease() {
-        sleepUninterruptibly(invalidator == null ? 0 : invalidator.leaseNanos());
-    }
-
     /** Waits for the whole time, even if the thread is interrupted or woken. */
-    private void sleepUninterruptibly(long nanos) {
+    void sleepUninterruptibly(long nanos) {
         long deadlineNanos = nanoClock.getAsLong() + nanos;
         for (long remainingNanos = nanos; remainingNanos > 0; remainingNanos = deadlineNanos - nanoClock.getAsLong()) {
             LockSupport.parkNanos(remainingNanos);

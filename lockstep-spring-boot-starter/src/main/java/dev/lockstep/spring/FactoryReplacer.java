@@ -2,6 +2,7 @@ package dev.lockstep.spring;
 
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.LockstepListener;
+import dev.lockstep.spring.internal.StartupFailures;
 import dev.lockstep.spring.internal.config.ClientProperties;
 import dev.lockstep.spring.internal.config.FactoryDeployment;
 import dev.lockstep.spring.internal.config.MasterReplicaNodesProperty;
@@ -71,7 +72,7 @@ final class FactoryReplacer
         // unkeptPromises() maps each guarantee that the endpoint cannot support to the reason.
         String reason = factory.lockstep().topology().unkeptPromises().get(Promise.DURABLE_WRITES);
         if (reason != null) {
-            throw new IllegalStateException("lockstep.durability.replicas is " + durability.replicas() + ", but "
+            throw StartupFailures.of("lockstep.durability.replicas is " + durability.replicas() + ", but "
                     + factory.internals().deployment() + " would refuse each write. "
                     + Promise.describe(Map.of(Promise.DURABLE_WRITES, reason))
                     + " Remove the property, or use an endpoint that shows its replication");
@@ -83,7 +84,13 @@ final class FactoryReplacer
         if (bean.getClass() != LettuceConnectionFactory.class) {
             return bean;
         }
-        LockstepConnectionFactory replacement = createReplacement((LettuceConnectionFactory) bean, name);
+        LockstepConnectionFactory replacement;
+        try {
+            replacement = createReplacement((LettuceConnectionFactory) bean, name);
+        } catch (IllegalArgumentException e) {
+            throw new IllegalArgumentException(
+                    StartupFailures.withAdvice(String.valueOf(e.getMessage())), e.getCause());
+        }
         synchronized (replacementByOriginal) {
             replacementByOriginal.put(bean, replacement);
         }

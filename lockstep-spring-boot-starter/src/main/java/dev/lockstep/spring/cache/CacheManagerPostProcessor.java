@@ -10,6 +10,7 @@ import dev.lockstep.spring.internal.ExtendedManagers;
 import dev.lockstep.spring.internal.KeyCommandListener;
 import dev.lockstep.spring.internal.reflect.CacheManagerAccessor;
 import dev.lockstep.spring.internal.reflect.Delegates;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -284,6 +285,14 @@ final class CacheManagerPostProcessor
     @Override
     public void setKeyCommandListener(KeyCommandListener listener) {
         extenders().get(0).context.factory().setKeyCommandListener(listener);
+    }
+
+    @Override
+    public Duration evictionTimeout() {
+        LockstepCacheProperties.Caching caching = features().properties.caching();
+        return caching.deferEvictions()
+                ? caching.timeout()
+                : defaultClient().primary().timeout();
     }
 
     @Override

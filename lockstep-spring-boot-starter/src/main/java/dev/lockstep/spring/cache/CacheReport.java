@@ -3,6 +3,7 @@ package dev.lockstep.spring.cache;
 import dev.lockstep.spring.internal.AnnotatedNames;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.EffectiveSettings;
+import dev.lockstep.spring.internal.StartupFailures;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
@@ -35,7 +36,7 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
             if (ineffective.containsKey(property)
                     && managers.inactiveReason() == null
                     && !managers.isAutoConfigured()) {
-                throw new IllegalStateException(property + " cannot take effect: " + ineffective.get(property));
+                throw StartupFailures.of(property + " cannot take effect: " + ineffective.get(property));
             }
         }
     }

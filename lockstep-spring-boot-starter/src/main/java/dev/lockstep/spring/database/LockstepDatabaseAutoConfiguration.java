@@ -7,7 +7,10 @@ import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.ExtendedManagers;
 import dev.lockstep.spring.internal.ForeignVariableBindHandler;
+import dev.lockstep.spring.internal.StartupFailures;
 import dev.lockstep.spring.internal.aop.CacheAdvisorPostProcessor;
+import dev.lockstep.spring.internal.aop.EarlyPostProcessor;
+import dev.lockstep.spring.internal.aop.InterceptionCheck;
 import dev.lockstep.spring.internal.database.DatabaseCaches;
 import dev.lockstep.spring.internal.eviction.CommitHook;
 import dev.lockstep.spring.internal.jdbc.DataSourceWatcher;
@@ -20,6 +23,7 @@ import java.util.stream.Collectors;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -35,6 +39,7 @@ import org.springframework.context.annotation.Condition;
 import org.springframework.context.annotation.ConditionContext;
 import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Lazy;
 import org.springframework.core.env.Environment;
 import org.springframework.core.type.AnnotatedTypeMetadata;
 import org.springframework.transaction.PlatformTransactionManager;
@@ -82,6 +87,11 @@ public class LockstepDatabaseAutoConfiguration {
         static DataSourceWatcher lockstepConnectionWatch(ConfigurableListableBeanFactory beans) {
             return new DataSourceWatcher(beans);
         }
+
+        @Bean
+        static EarlyPostProcessor.Registrar lockstepEarlyConnectionWatch() {
+            return new EarlyPostProcessor.Registrar(DataSourceWatcher.class);
+        }
     }
 
     /** The database caches, and the hooks that they need. */
@@ -102,6 +112,24 @@ public class LockstepDatabaseAutoConfiguration {
         @Bean
         static CommitHook lockstepCommitHook() {
             return new CommitHook();
+        }
+
+        @Bean
+        static EarlyPostProcessor.Registrar lockstepEarlyCommitHook() {
+            return new EarlyPostProcessor.Registrar(CommitHook.class);
+        }
+
+        @Bean
+        static EarlyPostProcessor lockstepEarlyAnnotatedCalls(ConfigurableListableBeanFactory beans) {
+            // By name, since a search by type could initialize FactoryBeans.
+            return new EarlyPostProcessor(beans, beans.getBean("lockstepAnnotatedCalls", BeanPostProcessor.class));
+        }
+
+        @Bean
+        @Lazy(false)
+        static InterceptionCheck lockstepInterceptionCheck(
+                ConfigurableListableBeanFactory beans, Environment environment, CacheAdvisorPostProcessor advisors) {
+            return new InterceptionCheck(beans, advisors, new CacheNames(cachePatterns(environment, any -> true)));
         }
 
         /** Reorders advisors, so that {@code @CacheEvict} and {@code @CachePut} run inside the method's transaction. */
@@ -142,13 +170,17 @@ public class LockstepDatabaseAutoConfiguration {
     static class Missing {
 
         @Bean
-        SmartInitializingSingleton lockstepReadThroughIsMissing(LockstepDatabaseProperties properties) {
+        SmartInitializingSingleton lockstepReadThroughIsMissing(
+                LockstepDatabaseProperties properties, Environment environment) {
             return () -> {
+                if (StartupFailures.isCachingOff(environment)) {
+                    return;
+                }
                 Map.Entry<String, Named> first = properties.cache().entrySet().stream()
                         .filter(one -> one.getValue().database() != null)
                         .findFirst()
                         .orElseThrow();
-                throw new IllegalStateException("lockstep.cache." + first.getKey()
+                throw StartupFailures.of("lockstep.cache." + first.getKey()
                         + (first.getValue().follow().isEmpty() ? ".database" : ".follow")
                         + " is set, but lockstep-readthrough is missing. Add the dependency"
                         + " dev.lockstep:lockstep-readthrough, or remove the property");

@@ -9,10 +9,14 @@ import java.util.Map;
 public interface EffectiveSettings {
 
     /** A short description for each cache name or pattern. Descriptions of one name from several beans are joined. */
-    Map<String, String> caches();
+    default Map<String, String> caches() {
+        return Map.of();
+    }
 
     /** The reason for each property that is set and has no effect. */
-    Map<String, String> ineffectiveProperties();
+    default Map<String, String> ineffectiveProperties() {
+        return Map.of();
+    }
 
     /** Runtime state to show in the health details only. It does not affect the health status. */
     default Map<String, String> healthDetails() {

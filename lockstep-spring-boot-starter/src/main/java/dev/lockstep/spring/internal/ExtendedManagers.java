@@ -1,6 +1,7 @@
 package dev.lockstep.spring.internal;
 
 import dev.lockstep.client.Lockstep;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +26,9 @@ public interface ExtendedManagers {
 
     /** The client of the default manager. */
     Lockstep defaultClient();
+
+    /** How long an eviction waits for Redis before it is deferred. */
+    Duration evictionTimeout();
 
     /** Whether the default manager is Spring Boot's. */
     boolean isAutoConfigured();

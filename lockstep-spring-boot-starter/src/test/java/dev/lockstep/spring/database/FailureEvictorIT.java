@@ -9,6 +9,7 @@ import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.readthrough.ReadThrough;
+import dev.lockstep.readthrough.TestDatabase;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -163,14 +164,27 @@ class FailureEvictorIT {
         }
     }
 
+    /** A never-older eviction fails only if neither Redis nor the gate can be changed. */
+    private static ConfigurableApplicationContext startWithoutGate(LocalDeployment redis) {
+        String database = Shop.database();
+        ConfigurableApplicationContext shop = Shop.start(
+                redis,
+                database,
+                Shop.class,
+                "lockstep.cache.prices.database=never-older",
+                "lockstep.database.create-tables=true",
+                "lockstep.timeout=2s");
+        TestDatabase.runAt(database, "drop table lockstep_gate");
+        return shop;
+    }
+
     @Test
     void anEvictionThatFailsIsNotAttemptedTwice() {
         try (LocalDeployment redis = LocalRedis.standalone().start();
-                ConfigurableApplicationContext shop =
-                        Shop.start(redis, Shop.database(), Shop.class, "lockstep.cache.prices.database=soon-equal")) {
+                ConfigurableApplicationContext shop = startWithoutGate(redis)) {
             redis.primary().command("ACL", "SETUSER", "default", "-del");
 
-            assertThatThrownBy(() -> shop.getBean(Shop.Prices.class).change(1, 11))
+            assertThatThrownBy(() -> shop.getBean(Shop.Prices.class).changeWithoutTransaction(1, 11))
                     .hasMessageContaining("NOPERM");
 
             assertThat(((ReadThrough<?, ?>) Shop.cache(shop, "prices").getNativeCache())
@@ -183,16 +197,11 @@ class FailureEvictorIT {
     @Test
     void anEvictionThatFailsAfterTheCommitDoesNotAdviseARetry() {
         try (LocalDeployment redis = LocalRedis.standalone().start();
-                ConfigurableApplicationContext shop = Shop.start(
-                        redis,
-                        Shop.database(),
-                        Shop.class,
-                        "lockstep.cache.prices.database=soon-equal",
-                        "lockstep.timeout=2s")) {
+                ConfigurableApplicationContext shop = startWithoutGate(redis)) {
             redis.primary().kill();
             await().until(() -> shop.getBean(Lockstep.class).trouble() != null);
 
-            assertThatThrownBy(() -> shop.getBean(Shop.Prices.class).change(1, 11))
+            assertThatThrownBy(() -> shop.getBean(Shop.Prices.class).changeWithoutTransaction(1, 11))
                     .isInstanceOf(NoPrimaryException.class)
                     .hasMessageContaining("do not repeat it")
                     .hasMessageNotContaining("safe");

@@ -76,6 +76,11 @@ class FollowedMethodsIT {
             return sum("sku <> ?", sku);
         }
 
+        @Cacheable("amounts")
+        public int exactly(int amount) {
+            return sum("amount = ?", amount);
+        }
+
         @Cacheable("own")
         public int ofTenant(String sku) {
             return sum("shop = ? and sku = ?", Tenant.current(), sku);
@@ -97,6 +102,7 @@ class FollowedMethodsIT {
                 "NAME/TENANT::",
                 "spring.main.sources=" + Stock.class.getName(),
                 "lockstep.cache.stock.follow=stock(sku), stock(shop, sku), stock('shop:' + shop)",
+                "lockstep.cache.amounts.follow=stock(sku)",
                 "lockstep.cache.own.follow=stock('own/' + shop + '::' | sku)",
                 "lockstep.follow.bound=10m")) {
             Stock stock = shop.getBean(Stock.class);
@@ -135,6 +141,7 @@ class FollowedMethodsIT {
             assertThat(isCached).accepts(untouched);
             assertThat(shop.getBean(DatabaseCaches.class).caches())
                     .containsEntry("stock in Stock.inShop(String, String)", "follows stock(shop, sku)")
+                    .containsEntry("amounts in Stock.exactly(int)", "follows any change of stock")
                     .containsEntry("stock in Stock.search(String)", "follows any change of stock");
         }
     }

@@ -6,21 +6,29 @@ import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.internal.log.LogLines;
+import dev.lockstep.readthrough.TestDatabase;
 import dev.lockstep.spring.internal.eviction.TransactionChanges;
+import dev.lockstep.spring.internal.load.UnstoredLoads;
+import dev.lockstep.spring.internal.report.LockstepHealth;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityListeners;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.Id;
+import jakarta.persistence.ManyToOne;
 import jakarta.persistence.PersistenceContext;
 import jakarta.persistence.PreUpdate;
 import java.io.Serializable;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.ToIntFunction;
+import org.hibernate.Hibernate;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -28,6 +36,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.autoconfigure.domain.EntityScan;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.annotation.CacheEvict;
@@ -38,6 +48,7 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.data.jpa.repository.JpaRepository;
 import org.springframework.data.jpa.repository.config.EnableJpaRepositories;
 import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.orm.jpa.SharedEntityManagerCreator;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.annotation.Propagation;
@@ -94,6 +105,11 @@ class JpaCacheIT {
             return entities.find(Product.class, id).price;
         }
 
+        @Cacheable(cacheNames = "jpa", key = "#id")
+        public int priceBy(int id, ToIntFunction<EntityManager> load) {
+            return load.applyAsInt(entities);
+        }
+
         @Transactional
         public void changeSilently(int id, int price) {
             entities.find(Product.class, id).price = price;
@@ -105,6 +121,15 @@ class JpaCacheIT {
         public void change(int id, int price) {
             entities.find(Product.class, id).price = price;
         }
+    }
+
+    @Entity(name = "offer")
+    static class Offer {
+        @Id
+        int id;
+
+        @ManyToOne
+        Product product;
     }
 
     interface Repository extends JpaRepository<Product, Integer> {
@@ -141,6 +166,10 @@ class JpaCacheIT {
     static void start() {
         redis = LocalRedis.standalone().start();
         database = Shop.database();
+        TestDatabase.runAt(
+                database,
+                "create table offer (id int primary key, product_id int)",
+                "insert into offer select id, id from product");
         shop = pod("lockstep.database.create-tables=true");
         products = shop.getBean(Products.class);
     }
@@ -208,6 +237,91 @@ class JpaCacheIT {
             assertThat(isKept(id)).isFalse();
         });
         assertThat(products.price(id)).isEqualTo(1);
+    }
+
+    private static Product find(int id) {
+        return SharedEntityManagerCreator.createSharedEntityManager(shop.getBean(EntityManagerFactory.class))
+                .find(Product.class, id);
+    }
+
+    private static int load(String way, int id) {
+        return products.priceBy(id, entities -> switch (way) {
+            case "find" -> entities.find(Product.class, id).price;
+            case "reference" -> Hibernate.unproxy(entities.getReference(Product.class, id), Product.class).price;
+            case "association" -> entities.find(Offer.class, id).product.price;
+            case "native" ->
+                ((Product) entities.createNativeQuery("select * from product where id = " + id, Product.class)
+                                .getSingleResult())
+                        .price;
+            default ->
+                entities.createQuery("from product where id = " + id, Product.class)
+                        .getSingleResult()
+                        .price;
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"find", "reference", "association", "query", "native"})
+    void onlyAnEntityThatTheLoadUsesKeepsItsValueFromBeingStored(String way) {
+        int other = PRODUCTS.incrementAndGet();
+        Runnable work = () -> {
+            find(id);
+            CompletableFuture.runAsync(() -> products.change(id, 1)).join();
+
+            assertThat(load(way, id)).isEqualTo(10 * id);
+            assertThat(load(way, other)).isEqualTo(10 * other);
+
+            await().until(() -> isKept(other));
+            assertThat(isKept(id)).isFalse();
+        };
+        Shop.fill(Shop.cache(shop, "jpa"), 100, () -> products.price(100));
+        request(shop, work);
+        if (!Shop.ON_MYSQL) { // whose transaction has a snapshot
+            products.change(id, 10 * id);
+            products.change(other, 10 * other);
+            new TransactionTemplate(shop.getBean(PlatformTransactionManager.class))
+                    .executeWithoutResult(status -> work.run());
+        }
+    }
+
+    @Test
+    void anOldEntityInAnArgumentCountsAsUsed() {
+        Shop.fill(Shop.cache(shop, "jpa"), 100, () -> products.price(100));
+        request(shop, () -> {
+            List<Optional<Product>> loaded = List.of(Optional.of(find(id)));
+
+            products.priceBy(
+                    id, entities -> loaded.get(0).orElseThrow().price + entities.find(Product.class, 99).price);
+        });
+
+        assertThat(isKept(id)).isFalse();
+    }
+
+    @Test
+    void aCacheThatStoresLittleNamesARemedyThatWorks() {
+        try (ConfigurableApplicationContext other = pod();
+                LogLines log = new LogLines(UnstoredLoads.class.getName())) {
+            Products others = other.getBean(Products.class);
+            request(other, () -> {
+                others.changeSilently(id, 10 * id); // loads the entity
+                await().pollInSameThread().pollInterval(Duration.ofMillis(5)).until(() -> {
+                    others.price(id);
+                    return LockstepHealth.of(other).details().get("cache jpa").contains("not stored");
+                });
+                others.price(id);
+                assertThat(LockstepHealth.of(other).details().get("cache jpa")).contains("JPA entity", "projection");
+                assertThat(log.lines())
+                        .filteredOn(line -> line.contains("cache jpa "))
+                        .hasSize(1);
+
+                String query = "select p.price from product p where p.id = " + id;
+                others.priceBy(
+                        id,
+                        entities -> entities.createQuery(query, Integer.class).getSingleResult());
+
+                await().until(() -> isKept(id));
+            });
+        }
     }
 
     /** The pool's connections are in a transaction always, which is how many tune JPA, and MySQL's default is this isolation. */

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.internal.log.LogLines;
-import dev.lockstep.spring.internal.database.DatabaseCache;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import javax.sql.DataSource;
@@ -100,7 +99,7 @@ class MyBatisCacheIT {
 
     @Test
     void aFactoryThatIsNoBeanIsWatchedAndARollbackIsNoLateChange() {
-        try (LogLines log = new LogLines(DatabaseCache.class.getName());
+        try (LogLines log = new LogLines("dev.lockstep.spring");
                 LocalDeployment redis = LocalRedis.standalone().start();
                 ConfigurableApplicationContext shop = Shop.start(
                         redis,

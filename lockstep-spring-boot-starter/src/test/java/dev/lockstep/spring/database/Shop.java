@@ -13,6 +13,7 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -52,6 +53,13 @@ class Shop {
     static String database() {
         String url = TestDatabase.emptyOnServer();
         TestDatabase.runAt(url, products());
+        return url;
+    }
+
+    /** As {@link #database}, on H2. */
+    static String databaseInMemory() {
+        String url = "jdbc:h2:mem:" + UUID.randomUUID() + ";DB_CLOSE_DELAY=-1;USER=sa";
+        TestDatabase.runAt(url, products()[0], "insert into product select x, 10 * x from system_range(1, 100)");
         return url;
     }
 

@@ -10,6 +10,7 @@ import dev.lockstep.readthrough.internal.read.Refreshes;
 import dev.lockstep.readthrough.internal.redis.Keyspace;
 import dev.lockstep.readthrough.internal.support.Warnings;
 import dev.lockstep.readthrough.internal.write.Invalidator;
+import java.util.function.IntPredicate;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -32,5 +33,6 @@ public record CacheComponents<K, V>(
         @Nullable NearValues<K, V> near,
         @Nullable Invalidator invalidator,
         View<String, String> redis,
+        IntPredicate hasPrimary,
         LongSupplier nanoClock,
         Warnings warnings) {}

@@ -12,6 +12,7 @@ import dev.lockstep.readthrough.internal.format.Payload;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.gate.MultiSchemaGate;
 import dev.lockstep.readthrough.internal.gate.OutageDetector;
+import dev.lockstep.readthrough.internal.jdbc.Dialect;
 import dev.lockstep.readthrough.internal.log.Login;
 import dev.lockstep.readthrough.internal.primary.ConnectionChecks;
 import dev.lockstep.readthrough.internal.protocol.Gate;
@@ -34,6 +35,7 @@ import dev.lockstep.readthrough.internal.support.TimeAndRandom;
 import dev.lockstep.readthrough.internal.support.Warnings;
 import dev.lockstep.readthrough.internal.write.Invalidator;
 import dev.lockstep.readthrough.internal.write.WriterTransactions;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Shard;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -118,7 +120,7 @@ public final class CacheFactory {
                         : GenerationPolicy.forStalenessBound(followSpec.bound()));
         FollowedCache followed = followSpec == null || databaseGate == null
                 ? null
-                : getOrStartSupervisor(databaseGate).add(new FollowedCache(keyspace, spec, timeAndRandom.nanoClock()));
+                : follow(new FollowedCache(keyspace, spec, timeAndRandom.nanoClock()), databaseGate);
         ReplicaLoadHandler replicaPolicy =
                 new ReplicaLoadHandler(name, spec, () -> clear(view, keyspace), timeAndRandom.nanoClock());
         LoadExecutor<K, V> loads = new LoadExecutor<>(
@@ -180,8 +182,17 @@ public final class CacheFactory {
                 near,
                 invalidator,
                 view,
+                this::hasPrimary,
                 timeAndRandom.nanoClock(),
                 warnings);
+    }
+
+    private FollowedCache follow(FollowedCache cache, DatabaseGate gate) throws SQLException {
+        if (gate.dialect() != Dialect.H2) {
+            return getOrStartSupervisor(gate).add(cache);
+        }
+        cache.onFollowerStopped("H2 has no log. To test with one, start a PostgreSQL by lockstep-local-database");
+        return cache;
     }
 
     private synchronized FollowerSupervisor getOrStartSupervisor(DatabaseGate gate) throws SQLException {
@@ -269,6 +280,12 @@ public final class CacheFactory {
                 redis.primary().within(RedisEntries.READ_TIMEOUT));
         nearCaches.add(near);
         return near;
+    }
+
+    private boolean hasPrimary(int slot) {
+        Shard shard = redis.topology().shardOf(slot);
+        Node primary = shard == null ? null : shard.primary();
+        return primary != null && primary.reachable();
     }
 
     private String shardOfSlot(int slot) {

@@ -1,6 +1,5 @@
 package dev.lockstep.readthrough.internal.follow;
 
-import dev.lockstep.readthrough.DatabaseException;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.jdbc.Dialect;
 import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
@@ -55,14 +54,8 @@ public final class ChangeLogSettings {
         maxSlotWalBytes = bytes;
     }
 
-    /** @throws DatabaseException if the database has no log that can be followed */
     public ChangeLogFactory createLogFactory(DatabaseGate gate, TimeAndRandom timeAndRandom) throws SQLException {
         Dialect dialect = gate.dialect();
-        if (dialect == Dialect.H2) {
-            throw new DatabaseException(
-                    "H2 has no log that a cache can follow. Expected PostgreSQL 14 or later, MySQL or MariaDB."
-                            + " For tests, lockstep-local-database starts a PostgreSQL.");
-        }
         try (Connection connection = dataSource.getConnection()) {
             Login defaultLogin = Login.fromMetaData(connection, dialect.isMysql());
             return new ChangeLogFactory(

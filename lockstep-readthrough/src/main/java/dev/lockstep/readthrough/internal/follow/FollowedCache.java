@@ -153,7 +153,7 @@ public final class FollowedCache {
     }
 
     /** @param failure null if nothing has failed */
-    synchronized void onFollowerStopped(@Nullable String failure) {
+    public synchronized void onFollowerStopped(@Nullable String failure) {
         isFollower = false;
         if (failure != null && !failure.equals(lastFailure)) {
             log.warn(

@@ -9,16 +9,19 @@ final class EvictionLoopDetector {
 
     private static final long WINDOW_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    private record Window(long startNanos, long waitedNanos) {}
+    private record Window(long startNanos, long waitedNanos, long lastUntilNanos) {}
 
     private final Map<Thread, Window> windows = new WeakHashMap<>();
 
-    /** Records a wait that has just ended. Returns whether the thread evicts in a loop. */
-    synchronized boolean recordWait(Thread thread, long waitedNanos, long nowNanos) {
+    /** Records a wait that ends at this time; overlapping waits count once. Returns whether the thread evicts in a loop. */
+    synchronized boolean recordWait(Thread thread, long waitNanos, long untilNanos) {
         Window last = windows.get(thread);
-        Window window = last == null || nowNanos - last.startNanos > WINDOW_NANOS
-                ? new Window(nowNanos - waitedNanos, waitedNanos)
-                : new Window(last.startNanos, last.waitedNanos + waitedNanos);
+        Window window = last == null || untilNanos - last.startNanos > WINDOW_NANOS
+                ? new Window(untilNanos - waitNanos, waitNanos, untilNanos)
+                : new Window(
+                        last.startNanos,
+                        last.waitedNanos + Math.min(waitNanos, untilNanos - last.lastUntilNanos),
+                        untilNanos);
         windows.put(thread, window);
         return window.waitedNanos >= WINDOW_NANOS / 2;
     }

@@ -92,14 +92,14 @@ public final class Invalidator {
      * @param transaction null if the change is already committed. Any later load then sees it, so no lock is needed
      * @param keysByNamespaceLock the keys to delete, by the lock ID of their namespace
      * @param leaseIds identify the near caches that may hold these keys
-     * @param deferLeaseWait whether the caller waits for the near caches itself
-     * @return the longest near-cache lease, in nanoseconds
+     * @param deferWait whether the caller waits for near caches and generation tokens itself
+     * @return how long that wait is, in nanoseconds
      */
     public long invalidate(
             @Nullable Connection transaction,
             Map<Integer, List<RedisKey>> keysByNamespaceLock,
             Set<Integer> leaseIds,
-            boolean deferLeaseWait)
+            boolean deferWait)
             throws SQLException, InterruptedException {
         List<RedisKey> redisKeys =
                 keysByNamespaceLock.values().stream().flatMap(List::stream).toList();
@@ -151,8 +151,8 @@ public final class Invalidator {
                     long snapshotWaitNanos = epochsKnownSinceNanos == null
                             ? 0
                             : epochsKnownSinceNanos + GateSnapshot.VALIDITY_NANOS - nanoClock.getAsLong();
-                    TimeUnit.NANOSECONDS.sleep(Math.max(
-                            Math.max(snapshotWaitNanos, generationWaitNanos), deferLeaseWait ? 0 : leaseNanos));
+                    TimeUnit.NANOSECONDS.sleep(
+                            Math.max(snapshotWaitNanos, deferWait ? 0 : Math.max(generationWaitNanos, leaseNanos)));
                     state = state.advance();
                 }
                 case COMMIT -> {}
@@ -166,12 +166,13 @@ public final class Invalidator {
                     TimeUnit.NANOSECONDS.toMillis(leaseNanos));
             suspendNearCachesIfInLoop(leaseIds, leaseNanos);
         }
-        return leaseNanos;
+        return Math.max(generationWaitNanos, leaseNanos);
     }
 
-    /** Evictions outside of a transaction cannot share one wait, so a loop would otherwise wait once for each key. */
-    private void suspendNearCachesIfInLoop(Set<Integer> leaseIds, long waitedNanos) {
-        if (!transactions.loopDetector().recordWait(Thread.currentThread(), waitedNanos, nanoClock.getAsLong())) {
+    /** Separate calls outside of a transaction cannot share one wait, so a loop would otherwise wait once for each key. */
+    private void suspendNearCachesIfInLoop(Set<Integer> leaseIds, long leaseNanos) {
+        long untilNanos = nanoClock.getAsLong() + leaseNanos;
+        if (!transactions.loopDetector().recordWait(Thread.currentThread(), leaseNanos, untilNanos)) {
             return;
         }
         boolean suspended = false;

@@ -31,6 +31,13 @@ class EvictionLoopDetectorTest {
     }
 
     @Test
+    void overlappingWaitsCountOnce() {
+        for (int i = 1; i < 100; i++) {
+            assertThat(waits50Millis(thread, 50 + i)).isFalse();
+        }
+    }
+
+    @Test
     void waitsOfDifferentThreadsDoNotAddUp() {
         for (int i = 1; i < 100; i++) {
             assertThat(waits50Millis(new Thread(), 50 + i)).isFalse();

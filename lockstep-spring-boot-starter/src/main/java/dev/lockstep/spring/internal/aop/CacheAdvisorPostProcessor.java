@@ -4,6 +4,7 @@ import dev.lockstep.spring.internal.BeanMethod;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.ExtendedManagers;
 import dev.lockstep.spring.internal.load.CachedCall;
+import dev.lockstep.spring.internal.load.NestedCalls;
 import java.lang.reflect.Method;
 import java.util.Collection;
 import java.util.List;
@@ -14,7 +15,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import org.aopalliance.aop.Advice;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +22,7 @@ import org.springframework.aop.Advisor;
 import org.springframework.aop.Pointcut;
 import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.aop.framework.Advised;
+import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.support.ComposablePointcut;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
 import org.springframework.aop.support.StaticMethodMatcher;
@@ -72,6 +73,11 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
     private final OperationMatcher putMethods;
     private final OperationMatcher preCommitMethods;
     private final OperationMatcher evictOnSuccessMethods;
+    private final OperationMatcher databaseMethods;
+    private final OperationMatcher ordinaryReadMethods;
+    private final OperationMatcher changeMethods;
+    private final NestedCalls nestedCalls = new NestedCalls();
+    private final Set<String> interceptedBeans = ConcurrentHashMap.newKeySet();
     private volatile @Nullable CacheOperationSource operationSource;
 
     /**
@@ -102,6 +108,10 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
                 operation -> FailureEvictor.isSkippedOnFailure(operation) && targetsCache(operation, mayBeCovered));
         preCommitMethods = new OperationMatcher(operation ->
                 !(operation instanceof CacheableOperation) && targetsCache(operation, preCommitPatterns::contains));
+        databaseMethods = new OperationMatcher(operation -> targetsCache(operation, pattern -> !pattern.isEmpty()));
+        ordinaryReadMethods = new OperationMatcher(operation -> operation instanceof CacheableOperation
+                && targetsCache(operation, pattern -> pattern.isEmpty() || pattern.equals(UNKNOWN_PATTERN)));
+        changeMethods = new OperationMatcher(operation -> !(operation instanceof CacheableOperation));
     }
 
     @Override
@@ -111,13 +121,19 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
 
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
-        if (bean instanceof Advised proxy && !proxy.isFrozen()) {
+        // Another post-processor may have put its own proxy around Spring's.
+        for (Object layer = bean; layer instanceof Advised proxy; layer = AopProxyUtils.getSingletonTarget(layer)) {
             int cacheIndex = indexOf(proxy, BeanFactoryCacheOperationSourceAdvisor.class);
-            if (cacheIndex >= 0 && indexOf(proxy, MarkerAdvisor.class) < 0) {
+            if (cacheIndex >= 0 && !proxy.isFrozen()) {
                 rearrangeAdvisors(proxy, cacheIndex);
+                interceptedBeans.add(name);
             }
         }
         return bean;
+    }
+
+    boolean intercepts(String beanName) {
+        return interceptedBeans.contains(beanName);
     }
 
     private static int indexOf(Advised proxy, Class<? extends Advisor> type) {
@@ -142,15 +158,18 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
             proxy.removeAdvisor(transactionIndex);
             proxy.addAdvisor(
                     transactionIndex,
-                    new MarkerAdvisor(
+                    new DefaultPointcutAdvisor(
                             restrict(original.getPointcut(), preCommitMethods.negate()), original.getAdvice()));
             proxy.addAdvisor(
                     cacheIndex++,
-                    new MarkerAdvisor(restrict(original.getPointcut(), preCommitMethods), original.getAdvice()));
+                    new DefaultPointcutAdvisor(
+                            restrict(original.getPointcut(), preCommitMethods), original.getAdvice()));
         } else if (isRepository(proxy)) {
             proxy.addAdvisor(cacheIndex++, around(preCommitMethods, this::inTransaction));
         }
-        Advisor caching = proxy.getAdvisors()[cacheIndex];
+        var caching = (BeanFactoryCacheOperationSourceAdvisor) proxy.getAdvisors()[cacheIndex];
+        proxy.replaceAdvisor(caching, new DefaultPointcutAdvisor(caching.getPointcut(), (MethodInterceptor)
+                invocation -> useCaches(invocation, (MethodInterceptor) caching.getAdvice())));
         SingletonSupplier<FailureEvictor> failureEvictor = SingletonSupplier.of(
                 () -> new FailureEvictor((CacheAspectSupport) caching.getAdvice(), beans, databaseCacheNames));
         proxy.addAdvisor(cacheIndex + 1, around(cachedMethods, this::runMethod));
@@ -158,6 +177,24 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
                 cacheIndex, around(evictOnSuccessMethods, invocation -> evictOnFailure(invocation, failureEvictor)));
         proxy.addAdvisor(cacheIndex, around(cachedMethods, this::trackCall));
         proxy.addAdvisor(around(evictOnSuccessMethods, CacheAdvisorPostProcessor::markEntered));
+    }
+
+    /** Calls Spring's cache interceptor, unless it could bring an old value into the load of a database cache. */
+    private @Nullable Object useCaches(MethodInvocation invocation, MethodInterceptor caching) throws Throwable {
+        Method method = invocation.getMethod();
+        Class<?> type = typeOf(invocation);
+        if (!NestedCalls.isNested() || !ordinaryReadMethods.matches(method, type)) {
+            return caching.invoke(invocation);
+        }
+        NestedCalls.Kind kind;
+        if (changeMethods.matches(method, type)) {
+            kind = NestedCalls.Kind.ALSO_CHANGES;
+        } else if (databaseMethods.matches(method, type)) {
+            kind = NestedCalls.Kind.ALSO_DATABASE_CACHES;
+        } else {
+            kind = NestedCalls.Kind.ONLY_ORDINARY_CACHES;
+        }
+        return nestedCalls.invoke(invocation, type, kind, caching);
     }
 
     /**
@@ -170,7 +207,7 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
     }
 
     private static Advisor around(OperationMatcher matcher, MethodInterceptor advice) {
-        return new MarkerAdvisor(restrict(Pointcut.TRUE, matcher), advice);
+        return new DefaultPointcutAdvisor(restrict(Pointcut.TRUE, matcher), advice);
     }
 
     /**
@@ -182,6 +219,7 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
         int propagation = effectivePropagation(invocation.getMethod(), type);
         CachedCall call = CachedCall.begin(
                 new BeanMethod(invocation.getMethod(), type),
+                invocation.getArguments(),
                 !putMethods.matches(invocation.getMethod(), type),
                 propagation == TransactionDefinition.PROPAGATION_REQUIRES_NEW);
         if (propagation == TransactionDefinition.PROPAGATION_NOT_SUPPORTED) {
@@ -300,14 +338,6 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
                     : Objects.toString(databaseCacheNames.match(cache.getName(), true), "");
         } catch (RuntimeException e) {
             return UNKNOWN_PATTERN; // a later call may have the tenant that the manager needs
-        }
-    }
-
-    /** Marks the advisors of this class: a proxy that has one is arranged already. */
-    private static final class MarkerAdvisor extends DefaultPointcutAdvisor {
-
-        MarkerAdvisor(Pointcut pointcut, Advice advice) {
-            super(pointcut, advice);
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.lockstep.spring.internal.config;
 
+import dev.lockstep.spring.internal.StartupFailures;
 import io.lettuce.core.resource.ClientResources;
 import java.time.Duration;
 import java.util.Objects;
@@ -42,7 +43,9 @@ public class RedissonConfiguration {
             return new RedissonSettings(redisson).toLettuce(resources.getIfUnique());
         } catch (IllegalStateException e) {
             throw new IllegalStateException(
-                    PROPERTY + " is set, but " + e.getMessage() + ", and remove the property", e);
+                    StartupFailures.withAdvice(
+                            PROPERTY + " is set, but " + e.getMessage() + ", and remove the property"),
+                    e);
         }
     }
 

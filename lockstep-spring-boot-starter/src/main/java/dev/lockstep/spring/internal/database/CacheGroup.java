@@ -7,9 +7,11 @@ import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
 import dev.lockstep.spring.internal.CacheDefinition;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.ExtendedManagers;
+import dev.lockstep.spring.internal.eviction.EvictionRetrier;
 import dev.lockstep.spring.internal.follow.FollowedMethods;
 import dev.lockstep.spring.internal.jdbc.ValueSource;
 import dev.lockstep.spring.internal.key.KeyResolver;
+import dev.lockstep.spring.internal.load.UnstoredLoads;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -30,6 +32,10 @@ public final class CacheGroup {
     public final String pattern;
     public final Named settings;
     public final CacheOpener opener;
+    /** Used only at the level soon-equal. */
+    public final EvictionRetrier retrier;
+
+    public final UnstoredLoads unstoredLoads;
 
     /** Null unless the caches follow the database's log by key columns. */
     public final @Nullable FollowedMethods followedMethods;
@@ -50,6 +56,8 @@ public final class CacheGroup {
         this.managers = managers;
         this.followedMethods = followedMethods;
         opener = new CacheOpener(Objects.requireNonNull(settings.database()), () -> open.apply(this));
+        retrier = new EvictionRetrier(this, managers::evictionTimeout);
+        unstoredLoads = new UnstoredLoads(pattern, propertyPrefix());
     }
 
     /**

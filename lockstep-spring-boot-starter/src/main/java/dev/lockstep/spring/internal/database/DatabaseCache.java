@@ -14,6 +14,7 @@ import dev.lockstep.spring.internal.load.CachedCall;
 import dev.lockstep.spring.internal.load.FirstLevelCaches;
 import dev.lockstep.spring.internal.load.ManualLoad;
 import dev.lockstep.spring.internal.load.PendingLoad;
+import dev.lockstep.spring.internal.load.UnstoredLoads;
 import java.time.Duration;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -80,10 +81,16 @@ public final class DatabaseCache implements Cache {
                 : springFormat.expiryOf(key.original(), value, synchronizedLoad);
     }
 
+    public byte[] encode(Object value) {
+        return keyResolver.get().springFormat().encode(value);
+    }
+
     /** The ordinary cache if it serves this read, at the level prepare; else null. */
     private @Nullable Cache ordinaryCacheFor(ResolvedKey key) {
         Cache ordinary = keyResolver.get().ordinaryCache();
-        return ordinary == null || opener.getOrNull() == null || isChangedInTransaction(key) ? null : ordinary;
+        return ordinary == null || opener.getOrNull() == null || isChangedInTransaction(key) || isNestedInLoad(key)
+                ? null
+                : ordinary;
     }
 
     @Override
@@ -97,6 +104,16 @@ public final class DatabaseCache implements Cache {
         return changes != null && changes.has(group, key);
     }
 
+    /** Whether another key of this database is being loaded, whose value would keep an old value of this one beyond its eviction. */
+    private boolean isNestedInLoad(ResolvedKey key) {
+        for (PendingLoad load : CachedCall.runningLoads()) {
+            if (load.bypasses(this, key)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     /**
      * Looks a key up. On a miss, returns null and, if the caller will load the value, registers a {@link PendingLoad}.
      *
@@ -105,8 +122,17 @@ public final class DatabaseCache implements Cache {
      */
     private @Nullable ValueWrapper find(ResolvedKey key, @Nullable CachedCall call, boolean synchronizedLoad) {
         CacheOpener.OpenCache opened = opener.getOrNull();
-        if (opened == null || isChangedInTransaction(key)) {
+        if (opened == null) {
             return null;
+        }
+        if (isChangedInTransaction(key) || group.retrier.isPending(key) || isNestedInLoad(key)) {
+            if (call != null) {
+                call.expectPut();
+            }
+            return null;
+        }
+        if (call != null) {
+            call.awaitEvictions();
         }
         Cache ordinary = keyResolver.get().ordinaryCache();
         if (ordinary != null) {
@@ -164,11 +190,11 @@ public final class DatabaseCache implements Cache {
         } else {
             readThrough.recordUncachedLoad();
         }
-        PendingLoad load = new PendingLoad(this, key, lookup, opened.source(), requiresNew);
+        PendingLoad load = new PendingLoad(this, key, lookup, opened.source(), call, requiresNew);
         // mayFill() means that this caller holds the claim. Release it if the transaction may see old or uncommitted
         // data.
         if (!readsLatest || (lookup.mayFill() && !load.checkTransaction())) {
-            logUncacheableLoad();
+            group.unstoredLoads.record(UnstoredLoads.Reason.TRANSACTION);
             load.abandon(); // now, so that nobody waits for it
         }
         // Keep the load until its put. A never-older cache does so even without a claim, to verify that the primary
@@ -192,17 +218,6 @@ public final class DatabaseCache implements Cache {
             return readThrough.lookUpWithoutWaiting(key);
         }
         return synchronizedLoad ? readThrough.lookUp(key) : readThrough.lookUpWithAdaptiveWait(key);
-    }
-
-    private void logUncacheableLoad() {
-        if (group.shouldLog("old snapshot")) {
-            log.info(
-                    "A value of the cache {} is not cached, since it may not be what is committed. It"
-                            + " was loaded in a transaction that may have written or have a snapshot, with READ"
-                            + " UNCOMMITTED, or where JPA has entities already. Other calls fill the cache, and so"
-                            + " does a method with @Transactional(propagation = REQUIRES_NEW) within a transaction",
-                    name);
-        }
     }
 
     private static @Nullable ValueWrapper toValueWrapper(Lookup<Object> lookup) {
@@ -229,7 +244,7 @@ public final class DatabaseCache implements Cache {
         if (ordinary != null) {
             return ordinary.get(key, loader);
         }
-        CachedCall call = CachedCall.beginLoading();
+        CachedCall call = CachedCall.beginLoading(key, loader);
         try {
             ValueWrapper found = find(resolved, call, true);
             if (found != null) {
@@ -261,7 +276,7 @@ public final class DatabaseCache implements Cache {
         if (ordinary != null) {
             return ordinary.retrieve(key, loader);
         }
-        CachedCall call = CachedCall.beginLoading();
+        CachedCall call = CachedCall.beginLoading(key, loader);
         try {
             ValueWrapper found = find(resolved, call, true);
             if (found != null) {
@@ -295,16 +310,22 @@ public final class DatabaseCache implements Cache {
                 ordinary.put(key, value);
             }
             completeLoad(call, resolved, value, false);
-        } else if (call != null || !new ManualLoad.Put(this, keyResolver.get()).tryFill(key, value)) {
+        } else if (call != null
+                || !(followsBypass(key) || new ManualLoad.Put(this, keyResolver.get()).tryFill(key, value))) {
             evict(key);
         }
+    }
+
+    private boolean followsBypass(Object key) {
+        return CachedCall.runningLoads().stream()
+                .anyMatch(load -> load.takeBypassed(keyResolver.get().resolve(key)));
     }
 
     /** Looks the key up without claiming it, since the value was computed before this call and may be stale. */
     @Override
     public @Nullable ValueWrapper putIfAbsent(Object key, @Nullable Object value) {
         // A call that is not read-only keeps get() from starting a load.
-        CachedCall withoutLoad = CachedCall.begin(null, false, false);
+        CachedCall withoutLoad = CachedCall.begin(null, new Object[0], false, false);
         ValueWrapper found;
         try {
             found = get(key);

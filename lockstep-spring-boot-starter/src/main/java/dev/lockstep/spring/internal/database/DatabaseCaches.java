@@ -15,6 +15,7 @@ import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.DatabaseCacheFactory;
 import dev.lockstep.spring.internal.EffectiveSettings;
 import dev.lockstep.spring.internal.ExtendedManagers;
+import dev.lockstep.spring.internal.StartupFailures;
 import dev.lockstep.spring.internal.eviction.TemplateDeletions;
 import dev.lockstep.spring.internal.follow.FollowedMethods;
 import dev.lockstep.spring.internal.jdbc.ValueSource;
@@ -133,7 +134,8 @@ public final class DatabaseCaches
     @Override
     public Map<String, String> caches() {
         Map<String, String> caches = new LinkedHashMap<>();
-        groups.forEach((pattern, group) -> {
+        activeGroups().forEach(group -> {
+            String pattern = group.pattern;
             Named settings = group.settings;
             String source = sources.dataSourceNameOf(group);
             Duration staleIfError = group.staleIfError();
@@ -197,14 +199,18 @@ public final class DatabaseCaches
     @Override
     public Map<String, String> healthDetails() {
         Map<String, String> details = new LinkedHashMap<>();
-        groups.forEach((pattern, group) -> {
+        for (CacheGroup group : activeGroups()) {
             if (!group.settings.follow().isEmpty()) {
                 details.put(
-                        "cache " + pattern,
-                        (patternsWithoutAnnotation.contains(pattern) ? "no annotation names it; " : "")
+                        "cache " + group.pattern,
+                        (patternsWithoutAnnotation.contains(group.pattern) ? "no annotation names it; " : "")
                                 + group.opener.describeFollowStatus());
             }
-        });
+            String unstored = group.unstoredLoads.describe();
+            if (unstored != null) {
+                details.merge("cache " + group.pattern, unstored, (first, second) -> first + "; " + second);
+            }
+        }
         return details;
     }
 
@@ -235,6 +241,9 @@ public final class DatabaseCaches
             ReadThrough<Object, Object> readThrough = createReadThrough(source, resolver, spec(group));
             if (group.opener.level() == Level.PREPARE) {
                 clearLeftoverEntries(group.pattern, readThrough, resolver);
+            }
+            if (group.followedMethods != null) {
+                group.followedMethods.readColumns(source);
             }
             return new CacheOpener.OpenCache(readThrough, source);
         } catch (DatabaseException e) {
@@ -297,8 +306,11 @@ public final class DatabaseCaches
     /** Opens all caches. This runs after all singletons are created, so that database migrations have finished. */
     @Override
     public void afterSingletonsInstantiated() {
+        if (isOff()) {
+            return;
+        }
         if (beans.containsBean("org.springframework.cache.config.internalCacheAspect")) {
-            throw new IllegalStateException("lockstep.cache.*.database is set for " + String.join(", ", groups.keySet())
+            throw StartupFailures.of("lockstep.cache.*.database is set for " + String.join(", ", groups.keySet())
                     + ", but @EnableCaching has mode = ASPECTJ. Expected AdviceMode.PROXY, its default");
         }
         openAll();
@@ -330,6 +342,15 @@ public final class DatabaseCaches
         }
     }
 
+    /** The application's own Redis cache manager works whatever {@code spring.cache.type} says. */
+    private boolean isOff() {
+        return StartupFailures.isCachingOff(environment) && managers.inactiveReason() != null;
+    }
+
+    private Collection<CacheGroup> activeGroups() {
+        return isOff() ? List.of() : groups.values();
+    }
+
     /** The configured patterns that match none of these cache names. */
     private Set<String> patternsWithout(Collection<String> caches) {
         CacheNames names = names();
@@ -342,7 +363,7 @@ public final class DatabaseCaches
     private List<CacheGroup> openAll() {
         List<CacheGroup> opened = new ArrayList<>();
         List<IllegalStateException> failures = new ArrayList<>();
-        for (CacheGroup group : groups.values()) {
+        for (CacheGroup group : activeGroups()) {
             try {
                 if (tryOpen(group)) {
                     opened.add(group);
@@ -352,9 +373,9 @@ public final class DatabaseCaches
             }
         }
         if (!failures.isEmpty()) {
-            throw failures.size() == 1
-                    ? failures.get(0)
-                    : new IllegalStateException(mergeMessages(failures), failures.get(0));
+            throw new IllegalStateException(
+                    StartupFailures.withAdvice(mergeMessages(failures)),
+                    failures.get(0).getCause());
         }
         return opened;
     }
@@ -380,6 +401,7 @@ public final class DatabaseCaches
 
     @Override
     public void close() {
+        groups.values().forEach(group -> group.retrier.close());
         sources.close();
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.spring.internal.eviction;
 
+import dev.lockstep.spring.internal.Waits;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
@@ -7,8 +8,6 @@ import java.sql.Connection;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.BeanWrapper;
@@ -81,11 +80,9 @@ public final class DelayedCommit implements InvocationHandler {
         if (method.getName().equals("equals")) {
             return proxy == arguments[0];
         }
-        if (method.getName().equals("commit") && delayNanos > 0) {
+        if (method.getName().equals("commit")) {
             // Not interruptible: the router may have committed on another database already.
-            new CompletableFuture<Boolean>()
-                    .completeOnTimeout(true, delayNanos, TimeUnit.NANOSECONDS)
-                    .join();
+            Waits.sleepUninterruptibly(delayNanos);
         }
         return AopUtils.invokeJoinpointUsingReflection(target, method, arguments);
     }

@@ -42,6 +42,11 @@ public record Eviction(
         return changes;
     }
 
+    /** Only one key of one namespace, or the whole namespace if the key is null. */
+    Eviction restrictTo(Namespace namespace, @Nullable Object key) {
+        return new Eviction(group, cacheName, List.of(namespace), key == null ? null : List.of(key), null);
+    }
+
     /** Only the part that evicts from Spring's ordinary cache. */
     Eviction plainPart() {
         return new Eviction(group, cacheName, List.of(), null, plainEviction);

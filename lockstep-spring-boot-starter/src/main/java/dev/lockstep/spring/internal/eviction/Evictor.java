@@ -3,7 +3,9 @@ package dev.lockstep.spring.internal.eviction;
 import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.spring.internal.database.CacheGroup;
 import dev.lockstep.spring.internal.load.CachedCall;
+import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,7 +38,7 @@ public final class Evictor {
         } else if (group.opener.getOrNull() != null) {
             evictUnlessAlreadyFailed(eviction, key, call);
         } else {
-            group.opener.openAsync().thenRun(() -> evictNow(eviction)).whenComplete((done, failure) -> {
+            group.opener.openAsync().thenRun(() -> evictNow(eviction, null)).whenComplete((done, failure) -> {
                 if (failure != null) {
                     eviction.logFailure(failure);
                 }
@@ -57,7 +59,7 @@ public final class Evictor {
             try {
                 if ((!inTransaction || call.hasCommitted())
                         && eviction.group().opener.getOrNull() != null) {
-                    evictNow(eviction);
+                    evictNow(eviction, call);
                 }
             } catch (RuntimeException e) {
                 eviction.logFailure(e);
@@ -75,7 +77,7 @@ public final class Evictor {
             return;
         }
         try {
-            evictNow(eviction);
+            evictNow(eviction, call);
         } catch (RuntimeException e) {
             log.error(
                     "An entry of the cache {} was not removed, and may be old until it expires. The call fails, but what it has committed stays: {}",
@@ -93,9 +95,21 @@ public final class Evictor {
         }
     }
 
-    private static void evictNow(Eviction eviction) {
-        if (!eviction.group().source().evictInExternalTransaction(eviction)) {
-            eviction.toChanges().committed();
+    /** @param call the annotated call that waits for near caches when it ends; null to wait here */
+    private static void evictNow(Eviction eviction, @Nullable CachedCall call) {
+        CacheGroup group = eviction.group();
+        if (!group.source().evictInExternalTransaction(eviction)) {
+            if (group.isSoonEqual()) {
+                group.retrier.evict(List.of(eviction));
+            } else if (call == null || call.isAsync()) {
+                eviction.toChanges().committed();
+            } else {
+                Duration wait = eviction.toChanges().invalidateCommitted();
+                // An evicted key is gone from this process at once, and an early eviction is repeated at the end.
+                if (call.hasRun() || eviction.keys() == null) {
+                    call.delayBy(wait);
+                }
+            }
         }
         eviction.evictPlain();
     }

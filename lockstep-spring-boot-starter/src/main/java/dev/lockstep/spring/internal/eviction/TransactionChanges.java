@@ -1,13 +1,16 @@
 package dev.lockstep.spring.internal.eviction;
 
 import dev.lockstep.readthrough.Changes;
+import dev.lockstep.spring.internal.Waits;
 import dev.lockstep.spring.internal.database.CacheGroup;
 import dev.lockstep.spring.internal.jdbc.ValueSource;
 import dev.lockstep.spring.internal.key.ResolvedKey;
 import java.sql.SQLException;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -31,6 +34,8 @@ public final class TransactionChanges implements TransactionSynchronization {
     private final Set<Eviction> plainEvictions = new LinkedHashSet<>();
     /** The group of each changed cache, by the cache's name. */
     private final Map<String, CacheGroup> groupByCache = new LinkedHashMap<>();
+    /** The evictions of soon-equal caches, which follow the commit. */
+    private final Map<CacheGroup, List<Eviction>> postCommitEvictions = new LinkedHashMap<>();
     /** The databases whose evictions were all handled before the commit. */
     private final Set<ValueSource> preparedSources = new HashSet<>();
 
@@ -65,6 +70,11 @@ public final class TransactionChanges implements TransactionSynchronization {
         eviction.addTo(
                 changesBySource.computeIfAbsent(source, any -> new Changes()),
                 eviction.group().readThrough());
+        if (eviction.group().isSoonEqual()) {
+            postCommitEvictions
+                    .computeIfAbsent(eviction.group(), any -> new ArrayList<>())
+                    .add(eviction);
+        }
         groupByCache.put(eviction.cacheName(), eviction.group());
         if (eviction.plainEviction() != null) {
             plainEvictions.add(eviction.plainPart());
@@ -100,18 +110,22 @@ public final class TransactionChanges implements TransactionSynchronization {
         if (status == STATUS_ROLLED_BACK) {
             return;
         }
-        changesBySource.forEach((source, changes) -> {
+        long waitNanos = 0;
+        for (Map.Entry<ValueSource, Changes> entry : changesBySource.entrySet()) {
             try {
-                // afterCommit() evicts only from soon-equal caches; committed() evicts from all.
-                if (preparedSources.contains(source)) {
-                    changes.afterCommit();
-                } else {
-                    changes.committed();
+                if (!preparedSources.contains(entry.getKey())) {
+                    waitNanos = Math.max(
+                            waitNanos, entry.getValue().invalidateCommitted().toNanos());
                 }
             } catch (RuntimeException e) {
-                log.error("The eviction after a commit failed: {} may show older values until they expire", changes, e);
+                log.error(
+                        "The eviction after a commit failed: {} may show older values until they expire",
+                        entry.getValue(),
+                        e);
             }
-        });
+        }
+        postCommitEvictions.forEach((group, evictions) -> group.retrier.evict(evictions));
+        Waits.sleepUninterruptibly(waitNanos);
         if (status == STATUS_COMMITTED) {
             groupByCache.forEach(this::warnIfEvictedLate);
         }

@@ -3,7 +3,9 @@ package dev.lockstep.spring.internal.follow;
 import dev.lockstep.readthrough.FollowRule;
 import dev.lockstep.spring.internal.BeanMethod;
 import dev.lockstep.spring.internal.follow.RuleMatcher.MethodKey;
+import dev.lockstep.spring.internal.jdbc.ValueSource;
 import java.lang.reflect.Method;
+import java.sql.SQLException;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -36,6 +38,7 @@ public final class FollowedMethods {
     private final Predicate<String> isOwnCache;
     private final Supplier<@Nullable CacheInterceptor> interceptor;
     private final Map<Method, Set<MethodKey>> keysByMethod = new HashMap<>();
+    private Map<String, Set<String>> columnsByTable = Map.of();
     private volatile Assignment assignment = new Assignment(Map.of(), Map.of(), new ConcurrentHashMap<>());
 
     public FollowedMethods(
@@ -43,6 +46,18 @@ public final class FollowedMethods {
         this.rules = rules;
         this.isOwnCache = isOwnCache;
         this.interceptor = interceptor;
+    }
+
+    /** Call it before the cache is first read. */
+    public void readColumns(ValueSource database) throws SQLException {
+        Map<String, Set<String>> columns = new HashMap<>();
+        for (String table : rules.stream().map(FollowRule::table).distinct().toList()) {
+            columns.put(table, database.columnsOf(table));
+        }
+        synchronized (this) {
+            columnsByTable = columns;
+            assignment = assignRules();
+        }
     }
 
     /** @param caller null if the application uses the cache directly */
@@ -152,7 +167,7 @@ public final class FollowedMethods {
 
     private Assignment assignRules() {
         RuleMatcher matcher = new RuleMatcher(
-                rules, keysByMethod.values().stream().flatMap(Set::stream).toList());
+                rules, keysByMethod.values().stream().flatMap(Set::stream).toList(), columnsByTable);
         Assignment next = new Assignment(new HashMap<>(), new HashMap<>(), new ConcurrentHashMap<>());
         keysByMethod.forEach((method, keys) -> {
             // A call does not reveal which of several annotations has built a key.

@@ -5,6 +5,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
@@ -55,14 +56,22 @@ final class RuleMatcher {
 
     private final List<FollowRule> rules;
     private final Collection<MethodKey> allKeys;
+    private final Map<String, Set<String>> columnsByTable;
 
-    /** @param allKeys those of all methods that fill the cache */
-    RuleMatcher(List<FollowRule> rules, Collection<MethodKey> allKeys) {
+    /**
+     * @param allKeys those of all methods that fill the cache
+     * @param columnsByTable all columns of the rules' tables
+     */
+    RuleMatcher(List<FollowRule> rules, Collection<MethodKey> allKeys, Map<String, Set<String>> columnsByTable) {
+        this.columnsByTable = columnsByTable;
         this.rules = rules;
         this.allKeys = allKeys;
     }
 
     boolean applies(FollowRule rule, MethodKey key) {
+        if (namesOtherColumn(rule, key)) {
+            return false;
+        }
         if (matchesByName(rule, key)) {
             return true;
         }
@@ -72,6 +81,18 @@ final class RuleMatcher {
         return allKeys.stream()
                 .noneMatch(other -> !other.variables().equals(key.variables())
                         && (other.shape() == null || isCandidate(rule, other) || hasAllColumns(rule, other)));
+    }
+
+    /** Whether a variable, such as {@code orderId}, names another column of the table than the one at its place in the rule. */
+    private boolean namesOtherColumn(FollowRule rule, MethodKey key) {
+        Set<String> columns = columnsByTable.getOrDefault(rule.table(), Set.of());
+        List<String> variables = key.variables();
+        return key.fits(rule)
+                && IntStream.range(0, variables.size())
+                        .filter(i -> !rule.columns().get(i).equals("*"))
+                        .anyMatch(i ->
+                                !namesExactly(variables.get(i), rule.columns().get(i))
+                                        && columns.stream().anyMatch(column -> namesExactly(variables.get(i), column)));
     }
 
     private boolean matchesByName(FollowRule rule, MethodKey key) {
@@ -132,15 +153,23 @@ final class RuleMatcher {
         if (column.equals("*")) {
             return variable.matches("(?i).*(tenant|schema|shard).*");
         }
-        String path = variable.replaceFirst("\\.id$", "Id"); // an ID says nothing without its owner
-        String name = normalize(path.substring(path.lastIndexOf('.') + 1));
+        String name = nameOf(variable);
         String columnName = normalize(column);
-        return name.equals(columnName)
-                || columnName.equals(name + "id")
+        return namesExactly(variable, column)
                 || (name.endsWith(columnName)
                         && normalize(table)
                                 .replaceFirst("ies$", "y")
                                 .contains(name.substring(0, name.length() - columnName.length())));
+    }
+
+    private static boolean namesExactly(String variable, String column) {
+        String name = nameOf(variable);
+        return normalize(column).equals(name) || normalize(column).equals(name + "id");
+    }
+
+    private static String nameOf(String variable) {
+        String path = variable.replaceFirst("\\.id$", "Id"); // an ID says nothing without its owner
+        return normalize(path.substring(path.lastIndexOf('.') + 1));
     }
 
     private static String normalize(String name) {

@@ -13,10 +13,15 @@ import dev.lockstep.spring.internal.load.LoadConnections;
 import dev.lockstep.spring.internal.load.PendingLoad;
 import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
+import java.sql.DatabaseMetaData;
+import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
@@ -120,6 +125,26 @@ public final class JdbcSource implements ValueSource {
     }
 
     @Override
+    public Set<String> columnsOf(String table) throws SQLException {
+        Set<String> columns = new HashSet<>();
+        try (Connection connection = dataSource.getConnection()) {
+            DatabaseMetaData metaData = connection.getMetaData();
+            String pattern =
+                    table.replace("_", metaData.getSearchStringEscape() + "_").replace('*', '%');
+            // The database may have folded the name's case.
+            for (String name : new HashSet<>(
+                    List.of(pattern, pattern.toLowerCase(Locale.ROOT), pattern.toUpperCase(Locale.ROOT)))) {
+                try (ResultSet rows = metaData.getColumns(null, null, name, null)) {
+                    while (rows.next()) {
+                        columns.add(rows.getString("COLUMN_NAME"));
+                    }
+                }
+            }
+        }
+        return columns;
+    }
+
+    @Override
     public @Nullable Object boundConnection() {
         DataSource bound = routes.boundDataSource();
         return bound == null ? null : TransactionSynchronizationManager.getResource(bound);
@@ -138,17 +163,13 @@ public final class JdbcSource implements ValueSource {
         boolean mayHaveSnapshot = level > Connection.TRANSACTION_READ_COMMITTED
                 && inTransaction
                 && (hasBoundConnection() || FirstLevelCaches.holdsJpaConnection());
-        // A non-empty JPA persistence context could return old entities without a query.
-        return level != Connection.TRANSACTION_READ_UNCOMMITTED
-                && !mayHaveSnapshot
-                && FirstLevelCaches.isJpaContextEmpty();
+        return level != Connection.TRANSACTION_READ_UNCOMMITTED && !mayHaveSnapshot;
     }
 
     @Override
     public boolean isInIdleTransaction() {
         // Here and below, checkConnections(true) creates a check of the connection's server that tolerates replicas.
-        return FirstLevelCaches.isJpaContextEmpty()
-                && testBoundConnection(cachedDatabase.checkConnections(true)::mayBeIdle);
+        return testBoundConnection(cachedDatabase.checkConnections(true)::mayBeIdle);
     }
 
     @Override

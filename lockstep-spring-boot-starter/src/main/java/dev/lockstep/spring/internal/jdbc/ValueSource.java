@@ -8,6 +8,7 @@ import dev.lockstep.spring.internal.load.FirstLevelCaches;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,6 +25,11 @@ public interface ValueSource extends AutoCloseable {
     /** Creates any missing Lockstep tables, which strongly consistent (never-older) caches need. */
     void createTables() throws SQLException;
 
+    /** The columns of all tables, in any schema, whose names match a pattern with {@code *}. */
+    default Set<String> columnsOf(String table) throws SQLException {
+        return Set.of();
+    }
+
     /** The holder of the connection that Spring has bound to this thread, which a load may use; null if there is none. */
     @Nullable
     Object boundConnection();
@@ -38,7 +44,7 @@ public interface ValueSource extends AutoCloseable {
         return boundConnection() != null || !unwatchedConnections().isEmpty() || FirstLevelCaches.holdsJpaConnection();
     }
 
-    /** Whether the next load on this thread can see exactly what is committed now. Sends no query. */
+    /** Whether the next query on this thread can see exactly what is committed now. Sends no query. */
     boolean readsLatestCommitted();
 
     /** Whether the current transaction appears to have run no statement yet, and so has no snapshot. This connects a lazy connection. */

@@ -12,6 +12,8 @@ import java.util.Map;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
+import org.springframework.beans.BeanWrapper;
+import org.springframework.beans.BeanWrapperImpl;
 import org.springframework.beans.factory.NoSuchBeanDefinitionException;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
@@ -27,6 +29,8 @@ public final class ValueSources implements AutoCloseable {
 
     /** The name of the bean that owns and closes the caches. */
     public static final String BEAN = "lockstepDatabaseCaches";
+
+    private static final String HIKARI_POOL_SIZE = "maximumPoolSize";
 
     private final ConfigurableListableBeanFactory beans;
     /** The settings for reading ("following") the database's change log. */
@@ -91,6 +95,7 @@ public final class ValueSources implements AutoCloseable {
                         .followAs(followSettings.url(), followSettings.username(), followSettings.password())
                         .maxSlotWalBytes(followSettings.maxSlotWalSize().toBytes()));
         if (level != Level.SOON_EQUAL) {
+            requireSecondConnection(group, dataSource);
             // Fails if Redis reports no replication IDs, as with some proxies and managed services.
             cachedDatabase.checkRedis();
         }
@@ -105,6 +110,17 @@ public final class ValueSources implements AutoCloseable {
             beans.getBeanProvider(DataSourceWatcher.class).ifAvailable(watch -> watch.add(jdbc));
         }
         return valueSource;
+    }
+
+    /** Otherwise each query of the application would end with the pool's timeout, which does not name the cause. */
+    private static void requireSecondConnection(CacheGroup group, DataSource dataSource) {
+        BeanWrapper pool = new BeanWrapperImpl(dataSource);
+        if (pool.isReadableProperty(HIKARI_POOL_SIZE)
+                && Integer.valueOf(1).equals(pool.getPropertyValue(HIKARI_POOL_SIZE))) {
+            throw new IllegalStateException(group.levelSetting()
+                    + " keeps one connection of the pool for itself, and the pool has only one. Expected at least two."
+                    + " Raise spring.datasource.hikari.maximum-pool-size");
+        }
     }
 
     private boolean hasJta() {

@@ -1,8 +1,10 @@
 package dev.lockstep.spring.internal.load;
 
 import dev.lockstep.spring.internal.BeanMethod;
+import dev.lockstep.spring.internal.Waits;
 import dev.lockstep.spring.internal.database.DatabaseCache;
 import dev.lockstep.spring.internal.key.ResolvedKey;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
@@ -29,6 +31,9 @@ public final class CachedCall {
     private final @Nullable CachedCall outer;
     private final Thread thread = Thread.currentThread();
     private final @Nullable BeanMethod method;
+    /** What the method or the loader gets from its caller. */
+    private final @Nullable Object[] arguments;
+
     private final boolean readOnly;
     private final boolean requiresNew;
     /** The cache misses of this call whose values have not been stored yet. */
@@ -37,6 +42,9 @@ public final class CachedCall {
     private final List<Runnable> endActions = new ArrayList<>(0);
     /** Identifies the last eviction that threw during this call; null if none did. */
     private @Nullable Object failedEviction;
+
+    /** When no process can return the values that this call has evicted; null if there is nothing to wait for. */
+    private @Nullable Long evictedAtNanos;
 
     private boolean failing;
     private boolean inMethodBody;
@@ -48,8 +56,14 @@ public final class CachedCall {
     /** One for the calling thread, plus one for a pending asynchronous result. */
     private int referenceCount = 1;
 
-    private CachedCall(@Nullable CachedCall outer, @Nullable BeanMethod method, boolean readOnly, boolean requiresNew) {
+    private CachedCall(
+            @Nullable CachedCall outer,
+            @Nullable BeanMethod method,
+            @Nullable Object[] arguments,
+            boolean readOnly,
+            boolean requiresNew) {
         this.method = method;
+        this.arguments = arguments;
         this.outer = outer;
         this.readOnly = readOnly;
         this.requiresNew = requiresNew;
@@ -61,16 +75,21 @@ public final class CachedCall {
      * @param readOnly whether a put stores a loaded value, as opposed to a {@code @CachePut}
      * @param requiresNew whether the method suspends the current transaction for one of its own
      */
-    public static CachedCall begin(@Nullable BeanMethod method, boolean readOnly, boolean requiresNew) {
-        CachedCall call = new CachedCall(CURRENT.get(), method, readOnly, requiresNew);
+    public static CachedCall begin(
+            @Nullable BeanMethod method, @Nullable Object[] arguments, boolean readOnly, boolean requiresNew) {
+        CachedCall call = new CachedCall(CURRENT.get(), method, arguments, readOnly, requiresNew);
         CURRENT.set(call);
         return call;
     }
 
     /** Begins a call in which the cache itself runs the loader. */
-    public static CachedCall beginLoading() {
+    public static CachedCall beginLoading(Object key, Object loader) {
         CachedCall enclosing = current();
-        return begin(enclosing == null ? null : enclosing.method, true, enclosing != null && enclosing.requiresNew);
+        if (enclosing == null) {
+            return begin(null, new Object[] {key, loader}, true, false);
+        }
+        enclosing.awaitEvictions();
+        return begin(enclosing.method, enclosing.arguments, true, enclosing.requiresNew);
     }
 
     /** Ends the call on the calling thread. */
@@ -81,6 +100,22 @@ public final class CachedCall {
         }
         release();
         endActions.forEach(Runnable::run);
+        awaitEvictions();
+    }
+
+    /** Makes the call wait this long from now before it reads a cache, runs its method or returns. Its evictions thus share one wait. */
+    public void delayBy(Duration wait) {
+        long nowNanos = System.nanoTime();
+        if (evictedAtNanos == null || nowNanos + wait.toNanos() - evictedAtNanos > 0) {
+            evictedAtNanos = nowNanos + wait.toNanos();
+        }
+    }
+
+    public void awaitEvictions() {
+        if (evictedAtNanos != null) {
+            Waits.sleepUninterruptibly(evictedAtNanos - System.nanoTime());
+            evictedAtNanos = null;
+        }
     }
 
     /** Registers an action for the end of the call, on the calling thread. It must not throw. */
@@ -137,6 +172,7 @@ public final class CachedCall {
         if (call == null) {
             return body.run();
         }
+        call.awaitEvictions();
         while (true) {
             T result;
             call.inMethodBody = true;
@@ -180,6 +216,11 @@ public final class CachedCall {
         return method;
     }
 
+    @Nullable
+    Object[] arguments() {
+        return arguments;
+    }
+
     public boolean isReadOnly() {
         return readOnly;
     }
@@ -208,6 +249,19 @@ public final class CachedCall {
             }
         }
         return ManualLoad.isPending();
+    }
+
+    /** The loads whose methods or loaders this thread is running now, so that what it reads may become part of their values. */
+    public static List<PendingLoad> runningLoads() {
+        List<PendingLoad> running = new ArrayList<>(0);
+        for (CachedCall call = CURRENT.get();
+                call != null && call.thread == Thread.currentThread();
+                call = call.outer) {
+            if (call.inMethodBody) {
+                running.addAll(call.loads());
+            }
+        }
+        return running;
     }
 
     /** Visits every load of this thread. */

@@ -1,7 +1,11 @@
 package dev.lockstep.spring.internal.load;
 
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.BooleanSupplier;
 import org.hibernate.Session;
 import org.hibernate.engine.spi.SharedSessionContractImplementor;
+import org.jspecify.annotations.Nullable;
 import org.mybatis.spring.SqlSessionHolder;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -29,8 +33,17 @@ public final class FirstLevelCaches {
     }
 
     /** Whether this thread's persistence contexts are known to hold no entities, so that a load must query the database. */
-    public static boolean isJpaContextEmpty() {
+    static boolean isJpaContextEmpty() {
         return !JPA_PRESENT || Jpa.isEmpty();
+    }
+
+    /**
+     * Watches the entities that this thread's persistence contexts hold now.
+     *
+     * @return whether a load with these arguments may have used one so far; null if there are none
+     */
+    static @Nullable BooleanSupplier watchOldEntities(@Nullable Object[] arguments) {
+        return isJpaContextEmpty() ? null : Jpa.watch(arguments);
     }
 
     /** Clears MyBatis's session cache. Unlike clearing JPA's, that is safe: it only causes another query. */
@@ -51,6 +64,18 @@ public final class FirstLevelCaches {
                 }
             }
             return false;
+        }
+
+        static BooleanSupplier watch(@Nullable Object[] arguments) {
+            List<BooleanSupplier> watches = new ArrayList<>(1);
+            for (Object resource :
+                    TransactionSynchronizationManager.getResourceMap().values()) {
+                if (resource instanceof EntityManagerHolder holder) {
+                    watches.add(
+                            HIBERNATE_PRESENT ? OldEntities.watch(holder.getEntityManager(), arguments) : () -> true);
+                }
+            }
+            return () -> watches.stream().anyMatch(BooleanSupplier::getAsBoolean);
         }
 
         static boolean isEmpty() {

@@ -1,16 +1,20 @@
 package dev.lockstep.spring.internal.load;
 
 import dev.lockstep.readthrough.Lookup;
+import dev.lockstep.readthrough.PrimaryCheck;
 import dev.lockstep.spring.internal.database.DatabaseCache;
 import dev.lockstep.spring.internal.jdbc.OpenConnections;
 import dev.lockstep.spring.internal.jdbc.ValueSource;
 import dev.lockstep.spring.internal.key.ResolvedKey;
+import dev.lockstep.spring.internal.load.UnstoredLoads.Reason;
 import java.sql.Connection;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -59,23 +63,36 @@ public final class PendingLoad {
     private final Set<Connection> enlistedConnections = Collections.newSetFromMap(new IdentityHashMap<>(2));
 
     private boolean usedUnwatched;
+    private boolean usedOtherDatabase;
     private volatile boolean isQuerying;
     private final AtomicInteger queryCount = new AtomicInteger();
     private boolean anyConnectionChecked;
     private boolean ownTransactionCommitted;
-    /** Set once anything suggests that the value may be stale or uncommitted. */
-    private boolean mayBeStale;
+    /** Why the value may be stale or uncommitted; null while nothing suggests that. */
+    private @Nullable Reason rejection;
 
-    /** Null until the method's last run has ended. */
-    private @Nullable Boolean cacheable;
+    /** Whether the load has used a JPA entity from before the lookup; null if there were none. */
+    private @Nullable BooleanSupplier usedOldEntity;
+
+    /** The keys of database caches that this load was made to miss. */
+    private final Set<List<Object>> bypassedKeys = new HashSet<>(0);
+
+    /** Whether the method's last run has ended, and its connections are checked. */
+    private boolean checked;
 
     /**
      * Created after the lookup, and before anything is loaded.
      *
+     * @param call null if the application loads by itself, after its own {@code Cache.get}
      * @param requiresNew whether the method runs in a transaction of its own, by its annotation
      */
     public PendingLoad(
-            DatabaseCache cache, ResolvedKey key, Lookup<Object> lookup, ValueSource source, boolean requiresNew) {
+            DatabaseCache cache,
+            ResolvedKey key,
+            Lookup<Object> lookup,
+            ValueSource source,
+            @Nullable CachedCall call,
+            boolean requiresNew) {
         this.cache = cache;
         this.key = key;
         this.lookup = lookup;
@@ -85,6 +102,54 @@ public final class PendingLoad {
         this.requiresNew = requiresNew;
         connections = new LoadConnections(cache, source, requiresNew);
         unwatchedConnections = isInTransaction() ? List.of() : source.unwatchedConnections();
+        if (requiresNew || !hasClaim()) {
+            usedOldEntity = null;
+        } else if (call == null) {
+            usedOldEntity = FirstLevelCaches.isJpaContextEmpty() ? null : () -> true;
+        } else {
+            usedOldEntity = FirstLevelCaches.watchOldEntities(call.arguments());
+        }
+    }
+
+    /** Keeps the value from being cached. The first reason counts. */
+    void reject(Reason reason) {
+        rejection = rejection == null ? reason : rejection;
+    }
+
+    private void rejectUnless(boolean passed, Reason reason) {
+        if (!passed) {
+            reject(reason);
+        }
+    }
+
+    /** Takes the result of checking a connection, which fails because of either its server or its transaction. */
+    private void onChecked(boolean passed) {
+        if (!passed) {
+            reject(connections.check.outcome() == PrimaryCheck.Outcome.PRIMARY ? Reason.TRANSACTION : Reason.REPLICA);
+        }
+    }
+
+    /** Whether each query of the cache's database increments {@link #queryCount}. */
+    boolean seesAllQueries() {
+        return source.supportsServerCheck()
+                && !cache.group.settings.strict()
+                && !usedUnwatched
+                && unwatchedConnections.isEmpty()
+                && (requiresNew || !hadBoundConnection);
+    }
+
+    /** Returns whether this load must not use a value of this cache, which may be older than the load's own lookup. */
+    public boolean bypasses(DatabaseCache inner, ResolvedKey innerKey) {
+        boolean sameDatabase = inner.group.source() == source;
+        if (sameDatabase) {
+            bypassedKeys.add(List.of(innerKey.namespace(), innerKey.text()));
+        }
+        return sameDatabase;
+    }
+
+    /** Returns whether a put of this key follows a miss that {@link #bypasses} has caused. */
+    public boolean takeBypassed(ResolvedKey innerKey) {
+        return bypassedKeys.remove(List.of(innerKey.namespace(), innerKey.text()));
     }
 
     boolean isFor(DatabaseCache other, ResolvedKey otherKey) {
@@ -120,7 +185,7 @@ public final class PendingLoad {
             // Behind a read/write-splitting proxy, this begins a transaction that keeps the statement on the primary.
             // release() and releaseAll() end it.
             connections.prepare(connection);
-            mayBeStale |= cache.group.settings.strict() && !source.isDefaultSchema(connection);
+            rejectUnless(!cache.group.settings.strict() || source.isDefaultSchema(connection), Reason.UNOBSERVED);
 
             if (isEnlisted || !isInTransaction()) {
                 connectionsToCheck.add(connection);
@@ -136,7 +201,7 @@ public final class PendingLoad {
     /** Records a connection whose statements cannot be seen. */
     public void onUnwatchedConnection() {
         usedUnwatched = true;
-        mayBeStale |= cache.group.settings.strict();
+        rejectUnless(!cache.group.settings.strict(), Reason.UNOBSERVED);
     }
 
     /**
@@ -144,9 +209,9 @@ public final class PendingLoad {
      * its own database only, so it cannot cache this value.
      */
     public void onOtherDatabase() {
-        onUnwatchedConnection();
+        usedOtherDatabase = true;
+        rejectUnless(!cache.group.isNeverOlder() && !cache.group.settings.strict(), Reason.OTHER_DATABASE);
         if (cache.group.isNeverOlder()) {
-            mayBeStale = true;
             if (cache.group.shouldLog("other database")) {
                 log.warn(
                         "A value of the cache {} is not cached, since its load used another database than the cache's."
@@ -172,12 +237,12 @@ public final class PendingLoad {
      * connection, unless {@code fill-on-put=any-load} is set.
      */
     boolean mayFillOnPut() {
-        if ((queryCount() == 0 || usedUnwatched) && !cache.group.fillsOnPutAfterAnyLoad()) {
+        if ((queryCount() == 0 || usedUnwatched || usedOtherDatabase) && !cache.group.fillsOnPutAfterAnyLoad()) {
             return false;
         }
-        cacheable = checkCacheable();
+        checkConnections();
         connections.releaseAll();
-        return cacheable;
+        return rejection == null;
     }
 
     boolean hasClaim() {
@@ -198,7 +263,7 @@ public final class PendingLoad {
         isQuerying = false;
         if (connectionsToCheck.remove(connection)) {
             anyConnectionChecked = true;
-            mayBeStale |= !source.mayCacheFrom(connections.check, connection, enlistedConnections.contains(connection));
+            onChecked(source.mayCacheFrom(connections.check, connection, enlistedConnections.contains(connection)));
         }
         connections.release(connection);
     }
@@ -210,21 +275,26 @@ public final class PendingLoad {
         anyConnectionChecked = true;
         // A REQUIRES_NEW transaction that has bound no new connection of this database ran elsewhere, and cannot be
         // checked.
-        mayBeStale |= (requiresNew && !isOwnTransaction)
-                || !source.mayCacheFromBound(connections.check, hadBoundConnection && !isOwnTransaction);
+        onChecked((!requiresNew || isOwnTransaction)
+                && source.mayCacheFromBound(connections.check, hadBoundConnection && !isOwnTransaction));
     }
 
     /** Prevents caching after a rollback during the load, since the value may contain the rolled-back writes. */
     void onRollback() {
-        mayBeStale = true;
+        reject(Reason.TRANSACTION);
     }
 
     /** Checks the connections of a finished run, and returns whether the method must run again, for example because a replica answered. */
     boolean needsAnotherRun(boolean failed) {
-        if (cacheable != null) {
+        if (checked) {
             return false;
         }
-        cacheable = !failed && checkCacheable();
+        if (failed) {
+            checked = true;
+            reject(Reason.TRANSACTION);
+        } else {
+            checkConnections();
+        }
         connections.releaseAll();
         return connections.needsRetry(failed);
     }
@@ -232,12 +302,12 @@ public final class PendingLoad {
     /** Forgets a run whose answer is not used. */
     void restart() {
         connections.restart();
-        cacheable = null;
+        checked = false;
         connectionsToCheck.clear();
         enlistedConnections.clear();
         anyConnectionChecked = false;
         ownTransactionCommitted = false;
-        mayBeStale = false;
+        rejection = null;
     }
 
     /**
@@ -245,17 +315,29 @@ public final class PendingLoad {
      * true}.
      */
     public void complete(@Nullable Object value, boolean synchronizedLoad) {
-        finish(value, synchronizedLoad, cacheable == null ? checkCacheable() : cacheable);
+        if (!checked) {
+            checkConnections();
+        }
+        finish(value, synchronizedLoad);
     }
 
     /** Checks every connection, even after one has failed, since the results also decide whether the caller may get the value. */
-    private boolean checkCacheable() {
+    private void checkConnections() {
+        checked = true;
         List.copyOf(connectionsToCheck).forEach(this::onConnectionClosing);
-        boolean passed = requiresNew ? ownTransactionCommitted : checkCallersContext();
-        for (Connection held : unwatchedConnections) {
-            passed &= enlistedConnections.contains(held) || checkUnwatched(held);
+        if (requiresNew) {
+            rejectUnless(ownTransactionCommitted, Reason.TRANSACTION);
+        } else {
+            checkCallersContext();
         }
-        return passed && !mayBeStale;
+        for (Connection held : unwatchedConnections) {
+            onChecked(enlistedConnections.contains(held) || checkUnwatched(held));
+        }
+        checkOldEntities();
+    }
+
+    private void checkOldEntities() {
+        rejectUnless(usedOldEntity == null || !usedOldEntity.getAsBoolean(), Reason.OLD_ENTITY);
     }
 
     /**
@@ -276,20 +358,19 @@ public final class PendingLoad {
      * Decides for a method without REQUIRES_NEW. There are three cases: a connection is bound, and is checked now; the load's connections
      * were checked already; or no query was observed at all.
      */
-    private boolean checkCallersContext() {
-        boolean hasBoundConnection =
-                hadBoundConnection || (source.supportsServerCheck() && source.boundConnection() != null);
-        if (hasBoundConnection) {
-            return source.mayCacheFromBound(connections.check, hadBoundConnection);
+    private void checkCallersContext() {
+        if (hadBoundConnection || (source.supportsServerCheck() && source.boundConnection() != null)) {
+            onChecked(source.mayCacheFromBound(connections.check, hadBoundConnection));
+        } else if (anyConnectionChecked) {
+            rejectUnless(!(cache.group.settings.strict() && source.isInUnrelatedTransaction()), Reason.OTHER_DATABASE);
+        } else if (source.isInUnrelatedTransaction()) {
+            reject(Reason.OTHER_DATABASE);
+        } else if (!unwatchedConnections.isEmpty()) {
+            rejectUnless(source.caches().mayKeepWhatWasReadByAnyConnection(), Reason.REPLICA);
+        } else {
+            checkOldEntities(); // which would explain why there was no query
+            rejectUnless(rejection != null || mayCacheUnobservedLoad(), Reason.UNOBSERVED);
         }
-        if (anyConnectionChecked) {
-            return !(cache.group.settings.strict() && source.isInUnrelatedTransaction());
-        }
-        return !mayBeStale
-                && !source.isInUnrelatedTransaction()
-                && (unwatchedConnections.isEmpty()
-                        ? mayCacheUnobservedLoad()
-                        : source.caches().mayKeepWhatWasReadByAnyConnection());
     }
 
     private boolean mayCacheUnobservedLoad() {
@@ -308,19 +389,23 @@ public final class PendingLoad {
 
     /** Caches the value if allowed, after the method has finished on another thread, whose queries could not be observed. */
     public void completeAsync(@Nullable Object value) {
-        boolean callersTransactionFailedCheck = hadBoundConnection && !requiresNew && Boolean.FALSE.equals(cacheable);
-        finish(
-                value,
-                false,
-                !mayBeStale
-                        && !callersTransactionFailedCheck
-                        && !source.routesReadsToReplicas()
-                        && mayCacheUnobservedLoad());
+        usedOldEntity = null; // checked when the method returned; the session belongs to that thread
+        rejectUnless(
+                rejection != null || (!source.routesReadsToReplicas() && mayCacheUnobservedLoad()), Reason.UNOBSERVED);
+        finish(value, false);
     }
 
-    private void finish(@Nullable Object value, boolean synchronizedLoad, boolean shouldCache) {
+    private void finish(@Nullable Object value, boolean synchronizedLoad) {
         try (lookup) {
-            if (shouldCache && lookup.mayFill()) {
+            if (!lookup.mayFill()) {
+                return;
+            }
+            if (rejection == null && usedOldEntity != null && value != null) {
+                cache.encode(value); // a serializer may load lazy associations
+                checkOldEntities();
+            }
+            cache.group.unstoredLoads.record(rejection);
+            if (rejection == null) {
                 lookup.fill(value, cache.expiryOf(key, value, synchronizedLoad));
             }
         }

@@ -72,7 +72,8 @@ public final class Delegates {
         return values;
     }
 
-    private static Stream<Object> elements(Object value) {
+    /** The elements of one of the JDK's collections, or the values of its map; any other object as it is. */
+    public static Stream<Object> elements(Object value) {
         // Other collections may be lazy, or live on a server.
         if (!value.getClass().getName().startsWith("java.util.")) {
             return Stream.of(value);

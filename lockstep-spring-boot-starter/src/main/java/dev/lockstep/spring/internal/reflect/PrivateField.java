@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
-/** The private fields of Spring's classes that the starter uses, each with what is lost if a release lacks it. */
+/** The private fields of Spring and Hibernate that the starter uses, each with what is lost if a release lacks it. */
 public enum PrivateField {
     CACHE_MAP(
             "org.springframework.cache.support.AbstractCacheManager",
@@ -40,7 +40,15 @@ public enum PrivateField {
     JTA_DATA_SOURCE(
             "org.springframework.orm.jpa.persistenceunit.DefaultPersistenceUnitManager",
             "defaultJtaDataSource",
-            "database caches do not see JPA's queries outside of transactions");
+            "database caches do not see JPA's queries outside of transactions"),
+    ENTITIES_BY_KEY(
+            "org.hibernate.engine.internal.StatefulPersistenceContext",
+            "entitiesByKey",
+            "database caches store nothing once a request has loaded a JPA entity"),
+    ENTITIES_BY_UNIQUE_KEY(
+            "org.hibernate.engine.internal.StatefulPersistenceContext",
+            "entitiesByUniqueKey",
+            "database caches store nothing once a request has loaded a JPA entity");
 
     private final String owner;
     private final String fieldName;

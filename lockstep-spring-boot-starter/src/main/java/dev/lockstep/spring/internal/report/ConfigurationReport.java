@@ -129,7 +129,7 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         caches.forEach((name, text) -> entries.put("cache " + name, text));
         ignored.forEach((property, reason) -> entries.put(IGNORED + property, reason));
         missingFields.forEach((field, consequence) ->
-                entries.put("missing " + field, "This release of Spring lacks that field, so " + consequence));
+                entries.put("missing " + field, "This release of its library lacks that field, so " + consequence));
         hasWarning |= !missingFields.isEmpty();
         hasWarning |=
                 ignored.keySet().stream().anyMatch(property -> StringUtils.startsWithIgnoreCase(property, "lockstep"));

@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.readthrough.FollowRule;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -66,7 +68,8 @@ class RuleMatcherTest {
                 Stream.of(expression, otherExpression)
                         .filter(Objects::nonNull)
                         .map(RuleMatcherTest::key)
-                        .toList());
+                        .toList(),
+                Map.of());
         assertThat(matcher.applies(rules.get(0), key(expression))).isEqualTo(expected);
     }
 
@@ -83,7 +86,7 @@ class RuleMatcherTest {
         List<FollowRule> rules = FollowRule.parse("product(id)");
         var key = new RuleMatcher.MethodKey(method, KeyShape.variable(variable), List.of());
         var byId = new RuleMatcher.MethodKey("findById", KeyShape.variable("id"), List.of());
-        assertThat(new RuleMatcher(rules, List.of(key, byId)).applies(rules.get(0), key))
+        assertThat(new RuleMatcher(rules, List.of(key, byId), Map.of()).applies(rules.get(0), key))
                 .isEqualTo(expected);
     }
 
@@ -109,7 +112,25 @@ class RuleMatcherTest {
         List<String> names = List.of(arguments.split(" ", -1));
         var key = new RuleMatcher.MethodKey(
                 method, names.size() == 1 ? KeyShape.variable(arguments) : KeyShape.tuple(names), names);
-        assertThat(new RuleMatcher(rules, List.of(key)).applies(rules.get(0), key))
+        assertThat(new RuleMatcher(rules, List.of(key), Map.of()).applies(rules.get(0), key))
+                .isEqualTo(expected);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "id, true",
+        "orderItemId, true",
+        "orderId, false",
+        "order.id, false",
+        "itemId, false",
+        "code, false",
+        "number, true"
+    })
+    void theNameOfAnotherColumnNeverGetsTheRule(String variable, boolean expected) {
+        List<FollowRule> rules = FollowRule.parse("order_item(id)");
+        var key = new RuleMatcher.MethodKey("find", KeyShape.variable(variable), List.of());
+        var columns = Map.of("order_item", Set.of("ID", "ORDER_ID", "ITEM_ID", "CODE"));
+        assertThat(new RuleMatcher(rules, List.of(key), columns).applies(rules.get(0), key))
                 .isEqualTo(expected);
     }
 }

@@ -1,0 +1,27 @@
+package dev.lockstep.spring.internal;
+
+import org.springframework.core.env.Environment;
+
+/** Builds the exceptions that fail an application's start. Each names the way out for a context that needs no Lockstep, such as a test's. */
+public final class StartupFailures {
+
+    private static final String ADVICE = "To start without Lockstep, as in a test, set lockstep.enabled=false";
+
+    private StartupFailures() {}
+
+    public static IllegalStateException of(String message) {
+        return new IllegalStateException(withAdvice(message));
+    }
+
+    /** On a line of its own, since a message may end with SQL to paste. */
+    public static String withAdvice(String message) {
+        return message.contains("lockstep.enabled=false") ? message : message.stripTrailing() + "\n" + ADVICE;
+    }
+
+    /** Whether the application has asked for no caches at all, as Spring Boot's test slices do. */
+    public static boolean isCachingOff(Environment environment) {
+        return "none"
+                .equalsIgnoreCase(
+                        environment.getProperty("spring.cache.type", "").strip());
+    }
+}

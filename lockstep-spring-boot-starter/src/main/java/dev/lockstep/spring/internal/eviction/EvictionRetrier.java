@@ -1,0 +1,143 @@
+package dev.lockstep.spring.internal.eviction;
+
+import dev.lockstep.readthrough.Changes;
+import dev.lockstep.readthrough.Namespace;
+import dev.lockstep.spring.internal.database.CacheGroup;
+import dev.lockstep.spring.internal.key.ResolvedKey;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import reactor.core.scheduler.Schedulers;
+
+/**
+ * Runs the evictions of a group of soon-equal caches, and retries failed ones in the background. They follow a commit, so the caller could
+ * do nothing about a failure. Thread-safe.
+ */
+public final class EvictionRetrier implements AutoCloseable {
+
+    private static final Logger log = LoggerFactory.getLogger(EvictionRetrier.class);
+
+    private static final long RETRY_MILLIS = 100;
+    private static final int BATCH_SIZE = 500;
+    /** Beyond this, the whole group is cleared instead. */
+    private static final int MAX_PENDING_KEYS = 100_000;
+
+    /** @param key null for all keys */
+    private record Target(String namespace, @Nullable String key) {}
+
+    /** Compared by identity, so that a retry in flight does not complete a later eviction of the same target. */
+    private static final class Pending {
+        final Eviction eviction;
+
+        Pending(Eviction eviction) {
+            this.eviction = eviction;
+        }
+    }
+
+    private final CacheGroup group;
+    private final Supplier<Duration> timeout;
+    private final Map<Target, Pending> pending = new ConcurrentHashMap<>();
+    private final AtomicBoolean retrying = new AtomicBoolean();
+    private volatile boolean closed;
+
+    /** @param timeout how long a caller waits for Redis */
+    public EvictionRetrier(CacheGroup group, Supplier<Duration> timeout) {
+        this.group = group;
+        this.timeout = timeout;
+    }
+
+    void evict(Collection<Eviction> evictions) {
+        if (tryEvict(evictions)) {
+            return;
+        }
+        (pending.size() < MAX_PENDING_KEYS
+                        ? evictions
+                        : List.of(group.rootResolver().evictionOfAllPrefixes()))
+                .forEach(this::defer);
+        if (retrying.compareAndSet(false, true)) {
+            log.warn("Evictions from the cache {} are deferred until Redis accepts them", group.pattern);
+            scheduleRetry();
+        }
+    }
+
+    /** Whether Redis may hold a value of this key that this process has failed to evict. */
+    public boolean isPending(ResolvedKey key) {
+        if (pending.isEmpty()) {
+            return false;
+        }
+        Namespace namespace = key.namespace();
+        return pending.containsKey(new Target(namespace.name(), key.text()))
+                || pending.containsKey(new Target(namespace.name(), null))
+                || namespace.parents().stream().anyMatch(parent -> pending.containsKey(new Target(parent, null)));
+    }
+
+    private boolean tryEvict(Collection<Eviction> evictions) {
+        Changes changes = new Changes();
+        evictions.forEach(eviction -> eviction.addTo(changes, group.readThrough()));
+        return changes.tryAfterCommit(timeout.get());
+    }
+
+    private void defer(Eviction eviction) {
+        for (Namespace namespace : eviction.namespaces()) {
+            List<Object> keys = eviction.keys();
+            if (keys == null) {
+                pending.put(new Target(namespace.name(), null), new Pending(eviction.restrictTo(namespace, null)));
+            } else {
+                keys.forEach(key -> pending.put(
+                        new Target(namespace.name(), key.toString()),
+                        new Pending(eviction.restrictTo(namespace, key))));
+            }
+        }
+    }
+
+    private void scheduleRetry() {
+        Schedulers.boundedElastic().schedule(this::retry, RETRY_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    private void retry() {
+        if (closed) {
+            return;
+        }
+        if (!drain()) {
+            scheduleRetry();
+            return;
+        }
+        log.info("The deferred evictions from the cache {} are done", group.pattern);
+        retrying.set(false);
+        if (!pending.isEmpty() && retrying.compareAndSet(false, true)) {
+            scheduleRetry();
+        }
+    }
+
+    /** Returns false at the first batch that fails. */
+    private boolean drain() {
+        while (!pending.isEmpty()) {
+            List<Map.Entry<Target, Pending>> batch =
+                    pending.entrySet().stream().limit(BATCH_SIZE).toList();
+            if (!tryEvict(batch.stream().map(entry -> entry.getValue().eviction).toList())) {
+                return false;
+            }
+            batch.forEach(entry -> pending.remove(entry.getKey(), entry.getValue()));
+        }
+        return true;
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        if (!drain()) {
+            log.warn(
+                    "The application ends with deferred evictions from the cache {}. Its old values stay until they expire,"
+                            + " unless you clear it when Redis is back",
+                    group.pattern);
+        }
+    }
+}
