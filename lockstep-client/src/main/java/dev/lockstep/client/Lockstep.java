@@ -85,7 +85,8 @@ public final class Lockstep implements AutoCloseable {
                 builder.maxReplicaWait,
                 builder.onUncovered,
                 builder.waitForFailover,
-                builder.maxWaitingThreads);
+                builder.maxWaitingThreads,
+                builder.shareWaitingLimit);
         SessionFloors floors = events.newSharedFloors(builder.onRollback);
         runtime = new ClientRuntime(
                 builder.deployment,
@@ -337,6 +338,7 @@ public final class Lockstep implements AutoCloseable {
         private ReplicaPreference replicaPreference = ReplicaPreference.NONE;
         private boolean waitForFailover;
         private int maxWaitingThreads = Limits.UNLIMITED;
+        private boolean shareWaitingLimit;
         private int heldCalls = 65_536;
         private long heldBytes = 64L << 20;
         private long journalBytes = 16L << 20;
@@ -397,6 +399,12 @@ public final class Lockstep implements AutoCloseable {
          */
         public Builder maxWaitingThreads(int max) {
             maxWaitingThreads = (int) atLeastOne("maxWaitingThreads", max);
+            return this;
+        }
+
+        /** Whether {@link #maxWaitingThreads} is for all unavailable shards together, instead of for each. Default: false. */
+        public Builder shareWaitingLimit(boolean enabled) {
+            shareWaitingLimit = enabled;
             return this;
         }
 

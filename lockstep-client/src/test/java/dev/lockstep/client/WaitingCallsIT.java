@@ -180,6 +180,33 @@ class WaitingCallsIT {
     }
 
     @Test
+    void deadShardsShareOneLimitOnRequest() {
+        try (LocalDeployment redis = LocalRedis.cluster()
+                        .replicas(0)
+                        .nodeTimeout(Duration.ofHours(1))
+                        .start();
+                Lockstep cache = builder(redis, 90)
+                        .maxWaitingThreads(2)
+                        .shareWaitingLimit(true)
+                        .connect()) {
+            redis.primaries().forEach(LocalServer::kill);
+            await().atMost(BOUND)
+                    .until(() -> cache.topology().shards().stream()
+                            .noneMatch(shard ->
+                                    shard.primary() != null && shard.primary().reachable()));
+
+            // Each key belongs to another shard.
+            admitted(
+                    onThreads(
+                            9,
+                            i -> cache.primary()
+                                    .sync()
+                                    .incr(List.of("a", "b", "c").get(i % 3))),
+                    NoPrimaryException.class);
+        }
+    }
+
+    @Test
     void aStartThatEndsEarlyNamesOnlyTheNodesThatFail() {
         try (LocalDeployment redis =
                 LocalRedis.cluster().nodeTimeout(Duration.ofHours(1)).start()) {

@@ -124,6 +124,7 @@ final class FactoryReplacer
         Lockstep.Builder builder = Lockstep.builder(deployment)
                 .onRollback(properties.onRollback())
                 .waitForFailover(clientProperties.waitForFailover())
+                .shareWaitingLimit(clientProperties.shareWaitingLimit())
                 .heldCalls(properties.held().calls())
                 .heldBytes(properties.held().size().toBytes());
         Optional.ofNullable(clientProperties.maxWaitingThreads()).ifPresent(builder::maxWaitingThreads);

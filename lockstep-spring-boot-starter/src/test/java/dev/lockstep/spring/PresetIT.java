@@ -74,7 +74,7 @@ class PresetIT {
                     .containsOnlyKeys("defaults", "factory redisConnectionFactory")
                     .containsEntry(
                             "defaults",
-                            "lockstep.wait-for-failover=true, lockstep.max-waiting-threads=150,"
+                            "lockstep.wait-for-failover=true, lockstep.max-waiting-threads=150, lockstep.share-waiting-limit=true,"
                                     + " lockstep.caching.all-managers=true, lockstep.caching.defer-evictions=true");
             assertThat(application.getBean(Lockstep.class).primary().timeout()).hasSeconds(42);
         });
@@ -84,7 +84,10 @@ class PresetIT {
     void anExplicitPropertyWins() {
         preset(server, "lockstep.timeout=3s", "lockstep.maxWaitingThreads=7", "lockstep.caching.all-managers=false")
                 .run(application -> {
-                    assertThat(report(application)).containsEntry("defaults", "lockstep.caching.defer-evictions=true");
+                    assertThat(report(application))
+                            .containsEntry(
+                                    "defaults",
+                                    "lockstep.share-waiting-limit=true, lockstep.caching.defer-evictions=true");
                     assertThat(application.getBean(Lockstep.class).primary().timeout())
                             .hasSeconds(3);
                     assertThat(application.getBean(ClientProperties.class).maxWaitingThreads())

@@ -125,7 +125,8 @@ final class Client {
                 Duration.ofMillis(50),
                 OnUncovered.WAIT,
                 false,
-                Limits.UNLIMITED);
+                Limits.UNLIMITED,
+                false);
         Learns learns = world.oneIn(2, "listener")
                 ? Learns.BY_LISTENER
                 : world.oneIn(2, "fail")

@@ -68,7 +68,7 @@ public final class ClientCore {
                 routes::removeCompleted,
                 limits.maxWaitingThreads() == Limits.UNLIMITED
                         ? null
-                        : new WaitingThreadLimit(routes, limits.maxWaitingThreads()));
+                        : new WaitingThreadLimit(routes, limits.maxWaitingThreads(), limits.shareWaitingLimit()));
         this.keyTimeouts = new KeyTimeouts(keyTimeouts);
         this.timeout = new CallTimeout(environment, limits.waitForFailover());
         this.policy = new CallPolicy(

@@ -9,7 +9,6 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -35,23 +34,27 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
     private static final long PAUSE_PER_CALL_NANOS = TimeUnit.MICROSECONDS.toNanos(2);
 
     /**
-     * The calls that share one limit.
+     * The calls that share one grace period and, unless the shards share theirs, one limit.
      *
      * @param shard null for slots that the cluster does not serve. CLUSTERDOWN stops all shards, and must not multiply the limit
      * @param blocking commands such as BLPOP count apart, so that their workers and a web server's threads do not displace each other
      */
     private record Group(@Nullable ShardRoute shard, boolean blocking) {}
 
+    private record StalledCall(Call call, Group group) {}
+
     private final RoutingTable routes;
     private final int maxThreads;
+    private final boolean sharedByShards;
     private final String reason;
     private final Map<Group, Long> enforcedUntilNanos = new HashMap<>();
     private IdentityHashMap<Call, Long> stalledSinceNanos = new IdentityHashMap<>();
     private long inspectedAtNanos;
 
-    public WaitingThreadLimit(RoutingTable routes, int maxThreads) {
+    public WaitingThreadLimit(RoutingTable routes, int maxThreads, boolean sharedByShards) {
         this.routes = routes;
         this.maxThreads = maxThreads;
+        this.sharedByShards = sharedByShards;
         this.reason = "while the limit of waiting threads was reached (maxWaitingThreads is " + maxThreads + ")";
     }
 
@@ -67,13 +70,13 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
             return false;
         }
         inspectedAtNanos = nowNanos;
-        Map<Group, List<Call>> groups = new LinkedHashMap<>();
+        List<StalledCall> stalled = new ArrayList<>();
         IdentityHashMap<Call, Long> previous = stalledSinceNanos;
         stalledSinceNanos = new IdentityHashMap<>();
         for (Call call : pending) {
             Group group = call.isDone() || call.isFromEventLoop() ? null : groupOf(call, nowNanos);
             if (group != null) {
-                groups.computeIfAbsent(group, absent -> new ArrayList<>()).add(call);
+                stalled.add(new StalledCall(call, group));
                 stalledSinceNanos.put(call, previous.getOrDefault(call, nowNanos));
                 if (isPastGrace(call, nowNanos)) {
                     // Keep enforcing after this call has timed out, so that the group gets no new grace period.
@@ -84,12 +87,8 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
             }
         }
         enforcedUntilNanos.values().removeIf(untilNanos -> nowNanos - untilNanos > 0);
-        int rejected = 0;
-        for (Map.Entry<Group, List<Call>> entry : groups.entrySet()) {
-            if (enforcedUntilNanos.containsKey(entry.getKey())) {
-                rejected += rejectExcess(entry.getKey(), entry.getValue(), nowNanos);
-            }
-        }
+        stalled.removeIf(each -> !enforcedUntilNanos.containsKey(each.group));
+        int rejected = rejectExcess(stalled, nowNanos);
         routes.environment.events().counters().callsRejected.add(rejected);
         return rejected > 0;
     }
@@ -135,14 +134,17 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
                 : shard == null || !node.equals(shard.primary.target());
     }
 
-    private int rejectExcess(Group group, List<Call> calls, long nowNanos) {
-        calls.sort(Comparator.comparingLong(call -> call.invokedAtNanos - nowNanos));
-        Set<Thread> admitted = new HashSet<>();
+    private int rejectExcess(List<StalledCall> calls, long nowNanos) {
+        calls.sort(Comparator.comparingLong(each -> each.call.invokedAtNanos - nowNanos));
+        Map<Group, Set<Thread>> admittedByGroup = new HashMap<>();
         int rejected = 0;
-        for (Call call : calls) {
+        for (StalledCall stalled : calls) {
+            Call call = stalled.call;
+            Group counted = sharedByShards ? new Group(null, stalled.group.blocking) : stalled.group;
+            Set<Thread> admitted = admittedByGroup.computeIfAbsent(counted, absent -> new HashSet<>());
             if (admitted.size() < maxThreads) {
                 admitted.add(call.caller);
-            } else if (!admitted.contains(call.caller) && reject(call, group.shard, nowNanos)) {
+            } else if (!admitted.contains(call.caller) && reject(call, stalled.group.shard, nowNanos)) {
                 rejected++;
             }
         }

@@ -13,6 +13,7 @@ import java.time.Duration;
  * @param onUncovered what happens to a call whose cluster slot has no owner
  * @param waitForFailover whether timeouts are raised to outlast a failover
  * @param maxWaitingThreads how many threads may wait for an unavailable shard
+ * @param shareWaitingLimit whether that number is for all unavailable shards together
  */
 public record Limits(
         int maxHeldCalls,
@@ -21,7 +22,8 @@ public record Limits(
         Duration maxReplicaWait,
         OnUncovered onUncovered,
         boolean waitForFailover,
-        int maxWaitingThreads) {
+        int maxWaitingThreads,
+        boolean shareWaitingLimit) {
 
     public static final int UNLIMITED = Integer.MAX_VALUE;
 }

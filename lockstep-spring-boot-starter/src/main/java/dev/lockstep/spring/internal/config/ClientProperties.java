@@ -15,6 +15,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param waitForFailover Whether to raise lockstep.timeout to what a failover of this deployment needs.
  * @param maxWaitingThreads How many threads may wait for one unavailable shard. The calls of further threads fail at once. Default: no
  *     limit.
+ * @param shareWaitingLimit Whether that limit is for all unavailable shards of a connection factory together.
  * @param holdWhenIsolated Whether calls wait while sentinels that this process cannot reach may have replaced its primary.
  * @param keyTimeout How long a call may take whose first key begins with a prefix, if less than lockstep.timeout. The prefix stands in
  *     brackets, as in lockstep.key-timeout.[request_rate_limiter]=300ms.
@@ -30,6 +31,7 @@ public record ClientProperties(
         @DefaultValue("1") int defaults,
         @DefaultValue("false") boolean waitForFailover,
         @Nullable Integer maxWaitingThreads,
+        @DefaultValue("false") boolean shareWaitingLimit,
         @DefaultValue("false") boolean holdWhenIsolated,
         @DefaultValue Map<String, Duration> keyTimeout,
         @Nullable String preferReplicas,

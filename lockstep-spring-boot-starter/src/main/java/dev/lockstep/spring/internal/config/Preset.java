@@ -55,6 +55,7 @@ public final class Preset implements BeanFactoryPostProcessor {
             values.put("lockstep.wait-for-failover", true);
         }
         values.put("lockstep.max-waiting-threads", Math.max(1, WebServerPool.maxThreads(beans, environment) * 3L / 4));
+        values.put("lockstep.share-waiting-limit", true);
         values.put("lockstep.caching.all-managers", true);
         values.put("lockstep.caching.defer-evictions", true);
         if (beans.containsBeanDefinition(RedissonConfiguration.BEAN)) {
