@@ -97,6 +97,10 @@
       <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-drill</artifactId>
     </dependency>
+    <dependency>
+      <groupId>dev.lockstep</groupId>
+      <artifactId>lockstep-local-database</artifactId>
+    </dependency>
 
     <dependency>
       <groupId>dev.lockstep</groupId>

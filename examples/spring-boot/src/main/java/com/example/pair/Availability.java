@@ -16,7 +16,8 @@ public final class Availability {
     private static final String USAGE = """
             Usage: examples/spring-boot/run Availability [TOPOLOGY...] [FAULT...] [OPTION...]
               TOPOLOGY      sentinel or cluster; by default both
-              FAULT         primary-killed, primary-frozen, replica-killed or rolling-restart; by default all
+              FAULT         primary-killed, primary-frozen, replica-killed, rolling-restart, redis-down or
+                            database-down; by default all
               --timeout=2s  this timeout, in seconds, for Lettuce and Lockstep, instead of one that outlasts a failover
               --verbose     list each failed or slow request on stderr
               -DNAME=VALUE  a further Spring property of all applications""";
@@ -66,7 +67,8 @@ public final class Availability {
         try (Testbed testbed = new Testbed(topology)) {
             testbed.start(variant -> Stream.concat(variant.properties(topology, timeout).stream(), properties.stream())
                     .toList());
-            return new AvailabilityTable(scenario, testbed.loadDuring(() -> fault.inject(testbed.redis())));
+            return new AvailabilityTable(
+                    scenario, fault, testbed.loadDuring(() -> fault.inject(testbed.redis(), testbed.postgres())));
         }
     }
 

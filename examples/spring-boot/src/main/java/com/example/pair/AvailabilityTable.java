@@ -3,29 +3,35 @@ package com.example.pair;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
-import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** The failed and the slow requests of one scenario, by kind and variant. */
-record AvailabilityTable(String scenario, List<Response> responses) {
+record AvailabilityTable(String scenario, Fault fault, List<Response> responses) {
 
-    /** Lockstep may wait longer for these by design, so they are shown but not compared. */
-    private static final Set<RequestKind> APART = Set.of(RequestKind.EVICTION, RequestKind.READ_OWN_WRITE);
+    /** Lockstep may wait longer for this by design, so it is shown but not compared. */
+    private static final RequestKind APART = RequestKind.READ_OWN_WRITE;
+
+    /** The evictions of an outage's first seconds wait to learn of it. Spring's own cache does not wait for Redis at all. */
+    private static final int EVICTION_TOLERANCE_SECONDS = 4;
 
     /** The kinds of which Lockstep with the guide's settings has more than Lettuce. One second's requests count as scatter. */
     List<RequestKind> worseKinds() {
         return Stream.of(RequestKind.values())
-                .filter(kind -> !APART.contains(kind))
-                .filter(kind -> failedOrSlow(Variant.GUIDE, inRow(kind)).size() > baseline(kind) + kind.perSecond)
+                .filter(kind -> kind != APART)
+                .filter(kind -> failedOrSlow(Variant.GUIDE, inRow(kind)).size() > baseline(kind) + tolerance(kind))
                 .toList();
     }
 
-    /** Lettuce's reads that only lacked a thread, as its pages without Redis did, excuse no read of Lockstep. */
+    private static int tolerance(RequestKind kind) {
+        return kind.perSecond * (kind.isEviction() ? EVICTION_TOLERANCE_SECONDS : 1);
+    }
+
+    /** Lettuce's reads that only lacked a thread, as its pages without Redis did, excuse no read that a server could answer. */
     private int baseline(RequestKind kind) {
-        int starved = kind.method.equals("GET")
+        int starved = kind.method.equals("GET") && fault.leavesReadsPossible()
                 ? failedOrSlow(Variant.LETTUCE, inRow(RequestKind.NO_REDIS)).size()
                 : 0;
         return Math.max(0, failedOrSlow(Variant.LETTUCE, inRow(kind)).size() - starved);
@@ -51,9 +57,8 @@ record AvailabilityTable(String scenario, List<Response> responses) {
                     .filter(response -> response.kind() == kind && response.variant() == Variant.GUIDE)
                     .count();
             if (sent > 0) {
-                String title = (APART.contains(kind) ? "*Apart:* " : "")
-                        + kind.title
-                        + (worse.contains(kind) ? " **(worse)**" : "");
+                String title =
+                        (kind == APART ? "*Apart:* " : "") + kind.title + (worse.contains(kind) ? " **(worse)**" : "");
                 text.append(row(title, String.valueOf(sent), variant -> cell(variant, inRow(kind))));
             }
         }

@@ -3,6 +3,7 @@ package com.example.pair;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.localdatabase.LocalDatabase;
 import io.lettuce.core.cluster.SlotHash;
 import java.time.Duration;
 import java.util.Comparator;
@@ -15,16 +16,25 @@ enum Fault {
     PRIMARY_KILLED,
     PRIMARY_FROZEN,
     REPLICA_KILLED,
-    ROLLING_RESTART;
+    ROLLING_RESTART,
+    REDIS_DOWN,
+    DATABASE_DOWN;
 
     private static final Duration BEFORE = Duration.ofSeconds(2);
     private static final Duration AFTER = Duration.ofSeconds(10);
     private static final Duration REPLICA_DOWNTIME = Duration.ofSeconds(10);
+    private static final Duration REDIS_DOWNTIME = Duration.ofMinutes(1);
+    private static final Duration DATABASE_DOWNTIME = Duration.ofSeconds(20);
     private static final Duration STEP_INTERVAL = Duration.ofSeconds(2);
     private static final Duration RECOVERY_TIMEOUT = Duration.ofSeconds(90);
 
+    /** Whether the data of every read stays on some running server. */
+    boolean leavesReadsPossible() {
+        return this != REDIS_DOWN && this != DATABASE_DOWN;
+    }
+
     /** Returns a while after the deployment has recovered, so that a client which is late to notice is charged with that. */
-    void inject(LocalDeployment redis) {
+    void inject(LocalDeployment redis, LocalDatabase database) {
         LocalServer primary = redis.sentinels().isEmpty() ? redis.primary(SlotHash.getSlot("{0}")) : redis.primary();
         List<LocalServer> replicas = redis.replicas(primary);
         sleep(BEFORE);
@@ -49,6 +59,20 @@ enum Fault {
                 replica.restart();
             }
             case ROLLING_RESTART -> redis.primaries().forEach(each -> restartShard(redis, each));
+            case REDIS_DOWN -> {
+                List<LocalServer> primaries = redis.primaries();
+                List<LocalServer> allReplicas = redis.replicas();
+                primaries.forEach(server -> server.command("SAVE"));
+                redis.dataNodes().forEach(LocalServer::kill);
+                sleep(REDIS_DOWNTIME);
+                primaries.forEach(LocalServer::restart);
+                allReplicas.forEach(LocalServer::restart);
+            }
+            case DATABASE_DOWN -> {
+                database.stop();
+                sleep(DATABASE_DOWNTIME);
+                database.start();
+            }
         }
         sleep(AFTER);
     }

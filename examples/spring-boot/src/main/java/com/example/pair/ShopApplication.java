@@ -22,7 +22,7 @@ import org.springframework.session.SessionIdGenerator;
  * <p>Every key has a number as its hash tag, so that the same request goes to the same shard in each application.
  */
 @Configuration(proxyBeanMethods = false)
-@Import({StockController.class, OrderController.class})
+@Import({StockController.class, OrderController.class, WarehouseController.class, WarehouseController.Shelves.class})
 public class ShopApplication {
 
     /** How many products and sessions there are. */
@@ -35,10 +35,13 @@ public class ShopApplication {
 
     @Bean
     ApplicationRunner products(JdbcClient database) {
-        return arguments -> database.sql(
-                        "insert into product (id, amount) select '{' || n || '}', 1 from generate_series(0, ?) n")
-                .param(ITEMS - 1)
-                .update();
+        return arguments -> {
+            database.sql("insert into product (id, amount) select '{' || n || '}', 1 from generate_series(0, ?) n")
+                    .param(ITEMS - 1)
+                    .update();
+            database.sql("create table shelf as select id as product, 1 as quantity from product")
+                    .update();
+        };
     }
 
     @Bean

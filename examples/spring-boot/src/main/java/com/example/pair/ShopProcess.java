@@ -72,7 +72,11 @@ final class ShopProcess implements AutoCloseable {
     void prepare() {
         port.orTimeout(3, TimeUnit.MINUTES).join();
         for (int item = 0; item < ShopApplication.ITEMS; item++) {
-            for (RequestKind kind : List.of(RequestKind.SESSION, RequestKind.CACHEABLE, RequestKind.RATE_LIMITER)) {
+            for (RequestKind kind : List.of(
+                    RequestKind.SESSION,
+                    RequestKind.CACHEABLE,
+                    RequestKind.DATABASE_CACHEABLE,
+                    RequestKind.RATE_LIMITER)) {
                 Response response = send(kind, item).join();
                 if (response.failure() != null) {
                     throw new IllegalStateException("A request failed before any fault: " + response);

@@ -1,7 +1,7 @@
 package com.example.pair;
 
-import dev.lockstep.drill.LocalPostgres;
 import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.localdatabase.LocalDatabase;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -11,6 +11,7 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.springframework.jdbc.core.simple.JdbcClient;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
 /** Redis, PostgreSQL, and the application in each {@link Variant}. Each has its own database and its own keys. */
 final class Testbed implements AutoCloseable {
@@ -19,13 +20,13 @@ final class Testbed implements AutoCloseable {
     private static final int MAX_WARM_UP_ROUNDS = 10;
 
     private final Topology topology;
-    private final LocalPostgres postgres;
+    private final LocalDatabase postgres;
     private final LocalDeployment redis;
     private final List<ShopProcess> shops = new ArrayList<>();
 
     Testbed(Topology topology) {
         this.topology = topology;
-        this.postgres = LocalPostgres.start();
+        this.postgres = LocalDatabase.postgresql();
         try {
             this.redis = topology.start();
         } catch (RuntimeException e) {
@@ -38,11 +39,15 @@ final class Testbed implements AutoCloseable {
         return redis;
     }
 
+    LocalDatabase postgres() {
+        return postgres;
+    }
+
     /** Starts the applications, and returns once all of them answer every kind of request in time. */
     void start(Function<Variant, List<String>> propertiesOf) {
         for (Variant variant : Variant.values()) {
             String database = variant.name().toLowerCase(Locale.ROOT);
-            JdbcClient.create(postgres.source())
+            JdbcClient.create(new DriverManagerDataSource(postgres.url("postgres")))
                     .sql("create database " + database)
                     .update();
             List<String> properties = new ArrayList<>(topology.properties(redis));

@@ -3,6 +3,7 @@ package com.example.pair;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The configurations of the application that are compared. */
@@ -24,9 +25,14 @@ enum Variant {
         return switch (this) {
             case LETTUCE -> List.of("lockstep.enabled=false", "spring.data.redis.timeout=" + millis + "ms");
             case GUIDE ->
-                List.of(
-                        timeout == null ? "lockstep.wait-for-failover=true" : "lockstep.timeout=" + millis + "ms",
-                        "lockstep.max-waiting-threads=50");
+                Stream.concat(
+                                Stream.of(
+                                        "lockstep.defaults=2",
+                                        "lockstep.database.create-tables=true",
+                                        "lockstep.cache.shelves.database=never-older",
+                                        "lockstep.cache.shelves.stale-if-error=5m"),
+                                timeout == null ? Stream.of() : Stream.of("lockstep.timeout=" + millis + "ms"))
+                        .toList();
             case DEFAULTS -> List.of();
         };
     }

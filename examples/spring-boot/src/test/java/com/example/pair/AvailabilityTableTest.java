@@ -16,7 +16,7 @@ class AvailabilityTableTest {
     private AvailabilityTable add(int count, Variant variant, RequestKind kind, long millis, @Nullable String failure) {
         responses.addAll(
                 Collections.nCopies(count, new Response(variant, kind, 0, Duration.ofMillis(millis), failure)));
-        return new AvailabilityTable("Sentinel", List.copyOf(responses));
+        return new AvailabilityTable("Sentinel", Fault.PRIMARY_KILLED, List.copyOf(responses));
     }
 
     @Test
@@ -34,7 +34,7 @@ class AvailabilityTableTest {
 
     @Test
     void anUnknownOutcomeIsShownApartOnlyForAWrite() {
-        add(9, Variant.GUIDE, RequestKind.EVICTION, 2_000, null);
+        add(9, Variant.GUIDE, RequestKind.READ_OWN_WRITE, 2_000, null);
         add(8, Variant.GUIDE, RequestKind.RATE_LIMITER, 5, "500 OutcomeUnknownException");
 
         AvailabilityTable table = add(7, Variant.GUIDE, RequestKind.READ, 5, "500 OutcomeUnknownException");
@@ -42,8 +42,16 @@ class AvailabilityTableTest {
         assertThat(table.worseKinds()).containsExactly(RequestKind.READ);
         assertThat(table.markdown())
                 .contains(
-                        "| *Apart:* `@CacheEvict` | 9 | 0 | 0 + 9 | 0 |",
+                        "| *Apart:* `GET` of a key that it keeps writing | 9 | 0 | 0 + 9 | 0 |",
                         "| *Apart:* write in flight | - | - | 8 + 0 | 0 |");
+    }
+
+    @Test
+    void onlyTheEvictionsOfFourSecondsMayBeSlow() {
+        assertThat(add(8, Variant.GUIDE, RequestKind.EVICTION, 2_000, null).worseKinds())
+                .isEmpty();
+        assertThat(add(1, Variant.GUIDE, RequestKind.EVICTION, 2_000, null).worseKinds())
+                .containsExactly(RequestKind.EVICTION);
     }
 
     @Test
@@ -53,5 +61,8 @@ class AvailabilityTableTest {
 
         assertThat(add(5, Variant.GUIDE, RequestKind.READ, 2_000, null).worseKinds())
                 .containsExactly(RequestKind.READ);
+        assertThat(new AvailabilityTable("Sentinel", Fault.REDIS_DOWN, responses).worseKinds())
+                .as("if no server could answer it")
+                .isEmpty();
     }
 }
