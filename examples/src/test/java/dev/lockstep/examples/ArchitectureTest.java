@@ -19,6 +19,7 @@ import com.tngtech.archunit.lang.ArchCondition;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.lang.ConditionEvents;
 import com.tngtech.archunit.lang.SimpleConditionEvent;
+import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -99,6 +100,10 @@ class ArchitectureTest {
     private static final DescribedPredicate<JavaClass> DRILL_WORDS = wordsOf("dev.lockstep.drill");
     private static final String READTHROUGH_LAYERS = "Likewise `dev.lockstep.readthrough.internal`:"
             + " `assembly`, `read`, `follow`, `write`, `gate`, `redis`, `primary`, `jdbc`, `support`, `log`, `protocol`, `format`.";
+    private static final String STARTER_LAYERS =
+            "Each package of `dev.lockstep.spring.internal` uses only itself and those named after it:"
+                    + " `aop`, `database`, `jdbc`, `eviction`, `load`, `group`, `orm`, `key`, `follow`, `report`, `config`, `session`, `connection`, `reflect`."
+                    + " Only the last opens non-public members.";
     private static final String SYNC_API = "Sync SyncSettings SyncListener SyncProgress SyncException SyncMeters"
             + " Preflight Proof CutOver CutOverOrder CutOverListener OrderedCutOver Way Member Existing Verify VerifyListener VerifyProgress VerifyResult Difference Part"
             + " Load KeptKey LoadListener LoadResult Backup BackupListener BackupListing LossCandidate BackupState Restore FileCheck FolderCheck";
@@ -215,6 +220,7 @@ class ArchitectureTest {
         rules.put(SYNC_JOBS, holds(apart("dev.lockstep.sync.internal", SYNC_JOBS)));
         rules.put(DRILL_ROOMS, () -> roomsKeepTheirOrder(DRILL_ROOMS, DRILL_WORDS));
         rules.put(READTHROUGH_LAYERS, () -> roomsKeepTheirOrder(READTHROUGH_LAYERS, apiOf("readthrough")));
+        rules.put(STARTER_LAYERS, ArchitectureTest::starterKeepsItsLayers);
         rules.put(DRILLS, holds(apart("dev.lockstep.drill.internal", DRILLS)));
         rules.put(
                 "The API of `sync` is a fixed list of types. Its other public types outside `internal` are deprecated, and `dev.lockstep.sync` hides none.",
@@ -229,7 +235,7 @@ class ArchitectureTest {
                                 .map(JavaClass::getSimpleName))
                         .containsExactlyInAnyOrderElementsOf(words(SYNC_API)));
         rules.put(
-                "No package cycles, except that internal packages, and `verify`, may name the exceptions, enums and records of their API; in `sync` and `drill` also its interfaces; in `topology`, `readthrough` and `watch` any of its types.",
+                "No package cycles, except that internal packages, and `verify`, may name the exceptions, enums and records of their API; in `sync` and `drill` also its interfaces; in `topology`, `readthrough`, `watch` and the starter any of its types.",
                 holds(slices().matching("dev.lockstep.(**)")
                         .should()
                         .beFreeOfCycles()
@@ -272,6 +278,29 @@ class ArchitectureTest {
                         .forEach(module -> module.names.forEach(
                                 (type, named) -> assertThat(named).as(type).hasSizeLessThanOrEqualTo(40))));
         return rules;
+    }
+
+    /** Reads the sources, since Spring is not on this class path. */
+    private static void starterKeepsItsLayers() {
+        List<String> words = quoted(STARTER_LAYERS);
+        List<String> layers = words.subList(1, words.size());
+        for (Path file : Repository.mainSources()) {
+            if (file.toString().contains("/dev/lockstep/spring/")) {
+                String source = Repository.read(file);
+                int layer = file.toString().contains("/internal/")
+                        ? layers.indexOf(file.getParent().getFileName().toString())
+                        : 0;
+                // What the layers share, directly in the internal package, uses none of them.
+                for (String above : layer < 0 ? layers : layers.subList(0, layer)) {
+                    assertThat(source).as("%s", file).doesNotContain("import " + words.get(0) + "." + above + ".");
+                }
+                if (layer != layers.size() - 1) {
+                    assertThat(source)
+                            .as("%s", file)
+                            .doesNotContainPattern("(set|Set|make)Accessible|DirectFieldAccessor");
+                }
+            }
+        }
     }
 
     @TestFactory

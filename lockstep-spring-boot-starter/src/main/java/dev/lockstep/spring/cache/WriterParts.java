@@ -1,9 +1,9 @@
 package dev.lockstep.spring.cache;
 
 import dev.lockstep.spring.LockstepConnectionFactory;
-import dev.lockstep.spring.internal.reflect.DefaultWriter;
 import dev.lockstep.spring.internal.reflect.Delegates;
 import dev.lockstep.spring.internal.reflect.PrivateField;
+import dev.lockstep.spring.internal.reflect.StandardWriter;
 import java.time.Duration;
 import java.util.List;
 import org.springframework.data.redis.cache.BatchStrategies;
@@ -40,14 +40,14 @@ record WriterParts(
         if (isCustom(writer)) {
             return ofCustom(writer);
         }
-        DefaultWriter settings = new DefaultWriter(writer);
+        StandardWriter settings = new StandardWriter(writer);
         return new WriterParts(
                 settings.connectionFactory(), settings.statistics(), settings.synchronous(), clearStrategy(settings));
     }
 
     /** Whether a replica could answer a read while an earlier write of this writer still waits for the primary. */
     static boolean replicaReadsOvertakeWrites(RedisCacheWriter writer) {
-        DefaultWriter settings = new DefaultWriter(writer);
+        StandardWriter settings = new StandardWriter(writer);
         return !isCustom(writer)
                 && settings.writesAsynchronously()
                 && settings.connectionFactory() instanceof LockstepConnectionFactory factory
@@ -55,7 +55,7 @@ record WriterParts(
     }
 
     static boolean isCustom(RedisCacheWriter writer) {
-        return !DefaultWriter.isInstance(writer);
+        return !StandardWriter.isInstance(writer);
     }
 
     private static WriterParts ofCustom(RedisCacheWriter writer) {
@@ -78,7 +78,7 @@ record WriterParts(
         return new WriterParts(factories.get(0), CacheStatisticsCollector.none(), writer, ClearStrategy.CUSTOM);
     }
 
-    private static ClearStrategy clearStrategy(DefaultWriter writer) {
+    private static ClearStrategy clearStrategy(StandardWriter writer) {
         Class<?> strategy = writer.batchStrategy().getClass();
         if (strategy.getEnclosingClass() != BatchStrategies.class) {
             return ClearStrategy.CUSTOM;

@@ -9,7 +9,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.readthrough.TestDatabase;
 import dev.lockstep.spring.internal.eviction.TransactionChanges;
-import dev.lockstep.spring.internal.load.UnstoredLoads;
+import dev.lockstep.spring.internal.group.UnstoredLoads;
 import dev.lockstep.spring.internal.report.LockstepHealth;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityListeners;

@@ -16,7 +16,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.readthrough.TestDatabase;
-import dev.lockstep.spring.internal.eviction.DelayedCommit;
+import dev.lockstep.spring.internal.jdbc.DelayedCommit;
 import dev.lockstep.spring.internal.load.PendingLoad;
 import java.util.List;
 import java.util.Map;

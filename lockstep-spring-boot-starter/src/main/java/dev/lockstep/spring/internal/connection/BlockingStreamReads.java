@@ -17,7 +17,7 @@ import org.springframework.data.redis.connection.stream.StreamReadOptions;
  *
  * <p>Spring Data ends the subscription of a stream's listener with the first error, and never restarts it.
  */
-final class BlockingStreamReads {
+public final class BlockingStreamReads {
     /* Entries that the primary sent to a group's consumer just before it died, and that never arrived, stay pending, as
      * after any lost connection: XPENDING and XCLAIM are made for that. */
 
@@ -45,7 +45,7 @@ final class BlockingStreamReads {
     }
 
     /** Whether a blocking read failed only because the servers were unavailable. */
-    static boolean isOutage(@Nullable Throwable cause) {
+    public static boolean isOutage(@Nullable Throwable cause) {
         boolean outage = cause instanceof NoPrimaryException
                 || cause instanceof OutcomeUnknownException
                 || cause instanceof RedisCommandTimeoutException;

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * A dynamic proxy for an interface whose methods differ between releases of Spring Data and Lettuce. {@code NativeHints} must
  * list the interface.
  */
-interface InterfaceProxy {
+public interface InterfaceProxy {
 
     @Nullable
     Object call(Method method, @Nullable Object @Nullable [] arguments) throws Throwable;

@@ -23,8 +23,8 @@ import reactor.core.scheduler.Schedulers;
 public record ReactiveCrossSlotFallback(Supplier<? extends ReactiveRedisConnection> cluster) {
 
     /** The reply to a refused command; null if it failed otherwise, or if Spring Data cannot compose it. */
-    @Nullable
-    Publisher<?> fallbackFor(Throwable failure, Method method, @Nullable Object @Nullable [] arguments) {
+    public @Nullable Publisher<?> fallbackFor(
+            Throwable failure, Method method, @Nullable Object @Nullable [] arguments) {
         Function<ReactiveRedisConnection, Publisher<?>> emulation =
                 CrossSlotFallback.isCrossSlotRefusal(failure) && arguments != null
                         ? emulationOf(method.getName(), arguments)

@@ -1,4 +1,4 @@
-/** Spring Data connections whose commands go through Lockstep, blocking and reactive. */
+/** Spring Data connections whose commands go through Lockstep. */
 @NullMarked
 package dev.lockstep.spring.internal.connection;
 

@@ -5,6 +5,7 @@ import dev.lockstep.readthrough.CacheSpec;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.ForeignVariableBindHandler;
+import dev.lockstep.spring.internal.group.CacheGroup;
 import dev.lockstep.spring.internal.key.SpringCacheFormat;
 import java.time.Duration;
 import java.util.Map;

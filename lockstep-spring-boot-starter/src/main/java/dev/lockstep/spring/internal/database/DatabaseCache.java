@@ -6,16 +6,17 @@ import dev.lockstep.spring.internal.CacheDefinition;
 import dev.lockstep.spring.internal.ValueLoaders;
 import dev.lockstep.spring.internal.eviction.Evictor;
 import dev.lockstep.spring.internal.eviction.TransactionChanges;
-import dev.lockstep.spring.internal.jdbc.ValueSource;
-import dev.lockstep.spring.internal.key.KeyResolver;
+import dev.lockstep.spring.internal.group.CacheGroup;
+import dev.lockstep.spring.internal.group.CacheOpener;
+import dev.lockstep.spring.internal.group.KeyResolver;
+import dev.lockstep.spring.internal.group.UnstoredLoads;
+import dev.lockstep.spring.internal.group.ValueSource;
 import dev.lockstep.spring.internal.key.ResolvedKey;
-import dev.lockstep.spring.internal.key.SpringCacheFormat;
 import dev.lockstep.spring.internal.load.CachedCall;
-import dev.lockstep.spring.internal.load.FirstLevelCaches;
+import dev.lockstep.spring.internal.load.LoadTarget;
 import dev.lockstep.spring.internal.load.ManualLoad;
 import dev.lockstep.spring.internal.load.PendingLoad;
-import dev.lockstep.spring.internal.load.UnstoredLoads;
-import java.time.Duration;
+import dev.lockstep.spring.internal.orm.FirstLevelCaches;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
@@ -74,17 +75,6 @@ public final class DatabaseCache implements Cache {
         return keyResolver.get().view(group.readThrough(), keyResolver.get().currentNamespace());
     }
 
-    public Duration expiryOf(ResolvedKey key, @Nullable Object value, boolean synchronizedLoad) {
-        SpringCacheFormat springFormat = keyResolver.get().springFormat();
-        return value == null && !springFormat.isAllowNullValues()
-                ? Duration.ZERO
-                : springFormat.expiryOf(key.original(), value, synchronizedLoad);
-    }
-
-    public byte[] encode(Object value) {
-        return keyResolver.get().springFormat().encode(value);
-    }
-
     /** The ordinary cache if it serves this read, at the level prepare; else null. */
     private @Nullable Cache ordinaryCacheFor(ResolvedKey key) {
         Cache ordinary = keyResolver.get().ordinaryCache();
@@ -107,7 +97,7 @@ public final class DatabaseCache implements Cache {
     /** Whether another key of this database is being loaded, whose value would keep an old value of this one beyond its eviction. */
     private boolean isNestedInLoad(ResolvedKey key) {
         for (PendingLoad load : CachedCall.runningLoads()) {
-            if (load.bypasses(this, key)) {
+            if (load.bypasses(group, key)) {
                 return true;
             }
         }
@@ -160,7 +150,7 @@ public final class DatabaseCache implements Cache {
         // peek() reads without claiming the key (reserving the right to fill it). Use it if no cacheable put can
         // follow, or if this thread is already loading the key.
         boolean mayLoad = call == null ? group.fillsOnPut() && !opened.source().holdsConnection() : call.isReadOnly();
-        if (!mayLoad || CachedCall.isLoading(this, key)) {
+        if (!mayLoad || CachedCall.isLoading(group, key)) {
             Lookup<Object> peeked = readThrough.peek(structuredKey);
             if (!peeked.isFound() && call == null) {
                 readThrough.recordUncachedLoad();
@@ -169,7 +159,7 @@ public final class DatabaseCache implements Cache {
         }
         // A manual load spans the application's own Cache.get and Cache.put (the setting fill-on-put). Drop an earlier
         // one for this key.
-        ManualLoad.abandon(this, key);
+        ManualLoad.abandon(group, key);
         // REQUIRES_NEW gives a fresh snapshot and JPA context only if it suspends a transaction of this database.
         boolean requiresNew =
                 call != null && call.requiresNewTransaction() && opened.source().boundConnection() != null;
@@ -190,7 +180,8 @@ public final class DatabaseCache implements Cache {
         } else {
             readThrough.recordUncachedLoad();
         }
-        PendingLoad load = new PendingLoad(this, key, lookup, opened.source(), call, requiresNew);
+        PendingLoad load = new PendingLoad(
+                new LoadTarget(group, name, keyResolver.get()), key, lookup, opened.source(), call, requiresNew);
         // mayFill() means that this caller holds the claim. Release it if the transaction may see old or uncommitted
         // data.
         if (!readsLatest || (lookup.mayFill() && !load.checkTransaction())) {
@@ -283,7 +274,7 @@ public final class DatabaseCache implements Cache {
                 return CompletableFuture.completedFuture(unwrapped(found));
             }
             CompletableFuture<T> loading = CachedCall.runWithRetries(loader::get);
-            PendingLoad load = call.takeLoad(this, resolved);
+            PendingLoad load = call.takeLoad(group, resolved);
             return load == null
                     ? loading
                     : loading.whenComplete((value, failure) -> {
@@ -311,7 +302,7 @@ public final class DatabaseCache implements Cache {
             }
             completeLoad(call, resolved, value, false);
         } else if (call != null
-                || !(followsBypass(key) || new ManualLoad.Put(this, keyResolver.get()).tryFill(key, value))) {
+                || !(followsBypass(key) || new ManualPut(group, keyResolver.get(), this).tryFill(key, value))) {
             evict(key);
         }
     }
@@ -339,7 +330,7 @@ public final class DatabaseCache implements Cache {
     }
 
     private void completeLoad(CachedCall call, ResolvedKey key, @Nullable Object value, boolean synchronizedLoad) {
-        PendingLoad load = call.takeLoad(this, key);
+        PendingLoad load = call.takeLoad(group, key);
         if (load == null) {
             return;
         }

@@ -18,9 +18,11 @@ import dev.lockstep.spring.internal.ExtendedManagers;
 import dev.lockstep.spring.internal.StartupFailures;
 import dev.lockstep.spring.internal.eviction.TemplateDeletions;
 import dev.lockstep.spring.internal.follow.FollowedMethods;
-import dev.lockstep.spring.internal.jdbc.ValueSource;
+import dev.lockstep.spring.internal.group.CacheGroup;
+import dev.lockstep.spring.internal.group.CacheOpener;
+import dev.lockstep.spring.internal.group.KeyResolver;
+import dev.lockstep.spring.internal.group.ValueSource;
 import dev.lockstep.spring.internal.jdbc.ValueSources;
-import dev.lockstep.spring.internal.key.KeyResolver;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -243,7 +245,7 @@ public final class DatabaseCaches
                 clearLeftoverEntries(group.pattern, readThrough, resolver);
             }
             if (group.followedMethods != null) {
-                group.followedMethods.readColumns(source);
+                group.followedMethods.readColumns(source::columnsOf);
             }
             return new CacheOpener.OpenCache(readThrough, source);
         } catch (DatabaseException e) {

@@ -1,7 +1,8 @@
 package dev.lockstep.spring.internal.eviction;
 
 import dev.lockstep.client.NoPrimaryException;
-import dev.lockstep.spring.internal.database.CacheGroup;
+import dev.lockstep.spring.internal.group.CacheGroup;
+import dev.lockstep.spring.internal.group.Eviction;
 import dev.lockstep.spring.internal.load.CachedCall;
 import java.time.Duration;
 import java.util.Arrays;

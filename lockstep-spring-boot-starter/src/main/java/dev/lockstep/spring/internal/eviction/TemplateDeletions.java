@@ -1,7 +1,7 @@
 package dev.lockstep.spring.internal.eviction;
 
 import dev.lockstep.spring.internal.KeyCommandListener;
-import dev.lockstep.spring.internal.database.CacheGroup;
+import dev.lockstep.spring.internal.group.CacheGroup;
 import java.nio.charset.StandardCharsets;
 import java.util.Collection;
 import java.util.LinkedHashMap;

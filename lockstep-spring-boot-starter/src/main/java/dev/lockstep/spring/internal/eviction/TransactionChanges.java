@@ -2,8 +2,9 @@ package dev.lockstep.spring.internal.eviction;
 
 import dev.lockstep.readthrough.Changes;
 import dev.lockstep.spring.internal.Waits;
-import dev.lockstep.spring.internal.database.CacheGroup;
-import dev.lockstep.spring.internal.jdbc.ValueSource;
+import dev.lockstep.spring.internal.group.CacheGroup;
+import dev.lockstep.spring.internal.group.Eviction;
+import dev.lockstep.spring.internal.group.ValueSource;
 import dev.lockstep.spring.internal.key.ResolvedKey;
 import java.sql.SQLException;
 import java.util.ArrayList;
@@ -65,7 +66,7 @@ public final class TransactionChanges implements TransactionSynchronization {
         return existing;
     }
 
-    void add(Eviction eviction) {
+    public void add(Eviction eviction) {
         ValueSource source = eviction.group().source();
         eviction.addTo(
                 changesBySource.computeIfAbsent(source, any -> new Changes()),

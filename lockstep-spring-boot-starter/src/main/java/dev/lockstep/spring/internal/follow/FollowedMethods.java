@@ -3,7 +3,6 @@ package dev.lockstep.spring.internal.follow;
 import dev.lockstep.readthrough.FollowRule;
 import dev.lockstep.spring.internal.BeanMethod;
 import dev.lockstep.spring.internal.follow.RuleMatcher.MethodKey;
-import dev.lockstep.spring.internal.jdbc.ValueSource;
 import java.lang.reflect.Method;
 import java.sql.SQLException;
 import java.util.HashMap;
@@ -34,6 +33,11 @@ public final class FollowedMethods {
             Map<String, List<FollowRule>> rulesByGlob,
             Map<BeanMethod, List<FollowRule>> rulesByCall) {}
 
+    /** The columns of the tables that match a name or pattern. */
+    public interface Catalog {
+        Set<String> columnsOf(String table) throws SQLException;
+    }
+
     private final List<FollowRule> rules;
     private final Predicate<String> isOwnCache;
     private final Supplier<@Nullable CacheInterceptor> interceptor;
@@ -49,7 +53,7 @@ public final class FollowedMethods {
     }
 
     /** Call it before the cache is first read. */
-    public void readColumns(ValueSource database) throws SQLException {
+    public void readColumns(Catalog database) throws SQLException {
         Map<String, Set<String>> columns = new HashMap<>();
         for (String table : rules.stream().map(FollowRule::table).distinct().toList()) {
             columns.put(table, database.columnsOf(table));

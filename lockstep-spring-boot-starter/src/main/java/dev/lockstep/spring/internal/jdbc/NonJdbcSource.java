@@ -3,6 +3,7 @@ package dev.lockstep.spring.internal.jdbc;
 import dev.lockstep.readthrough.CachedDatabase;
 import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.PrimaryCheck;
+import dev.lockstep.spring.internal.group.ValueSource;
 import java.lang.reflect.Proxy;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;

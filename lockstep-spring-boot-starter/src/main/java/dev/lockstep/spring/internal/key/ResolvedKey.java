@@ -19,7 +19,7 @@ public record ResolvedKey(Namespace namespace, String prefix, Object original, S
     }
 
     /** The key as follow rules see it: a value, a text, or the list of several arguments. */
-    Object columnValues() {
+    public Object columnValues() {
         if (original instanceof Enum<?> constant) {
             // After a conversion the column may hold either text, so return something that fits no rule.
             return text.equals(constant.name()) ? text : List.of();

@@ -29,23 +29,23 @@ public final class SpringCacheFormat extends RedisCache implements ValueCodec<Ob
 
     private volatile @Nullable Boolean writerTransformsValues;
 
-    SpringCacheFormat(CacheDefinition definition) {
+    public SpringCacheFormat(CacheDefinition definition) {
         super(definition.name(), definition.writer(), definition.configuration());
         probe = definition.probe();
     }
 
     /** The key as Spring converts it to a string, without the prefix. */
-    String textOf(Object key) {
+    public String textOf(Object key) {
         return convertKey(key);
     }
 
     /** The calling thread's key prefix. */
-    String prefix() {
+    public String prefix() {
         return createCacheKey("");
     }
 
     /** The final Redis key, including anything that the application's custom writer adds, such as a tenant. */
-    byte[] redisKeyOf(String prefixedKey) {
+    public byte[] redisKeyOf(String prefixedKey) {
         byte[] key = serializeCacheKey(prefixedKey);
         return probe == null ? key : Objects.requireNonNullElse(probe.redisKey(key), key);
     }
@@ -67,12 +67,12 @@ public final class SpringCacheFormat extends RedisCache implements ValueCodec<Ob
         return transforms;
     }
 
-    boolean writerRewrites(String prefix) {
+    public boolean writerRewrites(String prefix) {
         return probe != null && !Arrays.equals(redisKeyOf(prefix), serializeCacheKey(prefix));
     }
 
     /** Whether the key has an asterisk, which a custom writer may treat as a wildcard when it evicts. */
-    boolean mayBePattern(Object key) {
+    public boolean mayBePattern(Object key) {
         return probe != null && textOf(key).contains("*");
     }
 

@@ -24,7 +24,7 @@ public record StructuredKey(Supplier<String> text, @Nullable Object original) {
         return isPlain(key) ? text : new StructuredKey(() -> text, unwrapSimpleKey(key));
     }
 
-    static boolean isPlain(Object key) {
+    public static boolean isPlain(Object key) {
         return key instanceof String
                 || (key instanceof Number && !(key instanceof BigDecimal))
                 || key instanceof UUID
@@ -32,7 +32,7 @@ public record StructuredKey(Supplier<String> text, @Nullable Object original) {
     }
 
     /** Whether equal keys may have different texts, because Spring prints sets and maps in iteration order. */
-    static boolean hasUnstableText(Object key) {
+    public static boolean hasUnstableText(Object key) {
         return (key instanceof Set<?> set && set.size() > 1) || (key instanceof Map<?, ?> map && map.size() > 1);
     }
 

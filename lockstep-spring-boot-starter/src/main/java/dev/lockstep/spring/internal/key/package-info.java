@@ -1,4 +1,4 @@
-/** Maps Spring's cache keys, prefixes and values to those of a database cache. */
+/** Spring's cache keys and values in the form that a database cache needs. */
 @NullMarked
 package dev.lockstep.spring.internal.key;
 

@@ -2,7 +2,7 @@ package dev.lockstep.spring.internal.load;
 
 import dev.lockstep.spring.internal.BeanMethod;
 import dev.lockstep.spring.internal.Waits;
-import dev.lockstep.spring.internal.database.DatabaseCache;
+import dev.lockstep.spring.internal.group.CacheGroup;
 import dev.lockstep.spring.internal.key.ResolvedKey;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -230,9 +230,9 @@ public final class CachedCall {
     }
 
     /** Whether this thread is loading this key already, and would wait for itself. */
-    public static boolean isLoading(DatabaseCache cache, ResolvedKey key) {
+    public static boolean isLoading(CacheGroup group, ResolvedKey key) {
         for (CachedCall call = CURRENT.get(); call != null; call = call.outer) {
-            if (call.find(cache, key, false) != null) {
+            if (call.find(group, key, false) != null) {
                 return true;
             }
         }
@@ -302,14 +302,14 @@ public final class CachedCall {
     }
 
     /** Removes and returns the load of this key; null if there is none. */
-    public @Nullable PendingLoad takeLoad(DatabaseCache cache, ResolvedKey key) {
-        return find(cache, key, true);
+    public @Nullable PendingLoad takeLoad(CacheGroup group, ResolvedKey key) {
+        return find(group, key, true);
     }
 
-    private synchronized @Nullable PendingLoad find(DatabaseCache cache, ResolvedKey key, boolean remove) {
+    private synchronized @Nullable PendingLoad find(CacheGroup group, ResolvedKey key, boolean remove) {
         for (Iterator<PendingLoad> all = loads.iterator(); all.hasNext(); ) {
             PendingLoad load = all.next();
-            if (load.isFor(cache, key)) {
+            if (load.isFor(group, key)) {
                 if (remove) {
                     all.remove();
                 }

@@ -1,8 +1,8 @@
 package dev.lockstep.spring.internal.load;
 
 import dev.lockstep.readthrough.PrimaryCheck;
-import dev.lockstep.spring.internal.database.DatabaseCache;
-import dev.lockstep.spring.internal.jdbc.ValueSource;
+import dev.lockstep.spring.internal.group.ValueSource;
+import dev.lockstep.spring.internal.orm.FirstLevelCaches;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Collections;
@@ -31,7 +31,7 @@ public final class LoadConnections {
     /** Queries which server each connection leads to, and accumulates the outcome for this load. */
     public final PrimaryCheck check;
 
-    private final DatabaseCache cache;
+    private final LoadTarget cache;
     private final Transaction transaction;
 
     /** Whether the caller must get the primary's answer. */
@@ -47,9 +47,9 @@ public final class LoadConnections {
     private boolean retriedWhenUnsure;
 
     /** @param requiresNew whether the load suspends the caller's transaction for one of its own */
-    LoadConnections(DatabaseCache cache, ValueSource source, boolean requiresNew) {
+    LoadConnections(LoadTarget cache, ValueSource source, boolean requiresNew) {
         this.cache = cache;
-        requiresPrimary = cache.group.isNeverOlder();
+        requiresPrimary = cache.group().isNeverOlder();
         routed = source.hasOtherServers();
         transaction = requiresNew ? Transaction.OWN : inheritedTransaction();
         boolean acceptsReplicas = routed || !requiresPrimary;
@@ -139,18 +139,18 @@ public final class LoadConnections {
 
     private void acceptStaleResultOrThrow() {
         boolean applicationChoseServer = routed || transaction == Transaction.CALLERS;
-        boolean settingsAllowReplicas = cache.group.settings.replicas();
+        boolean settingsAllowReplicas = cache.group().settings.replicas();
         if (!applicationChoseServer && !settingsAllowReplicas) {
-            throw new DataAccessResourceFailureException("A value of the cache " + cache.getName()
+            throw new DataAccessResourceFailureException("A value of the cache " + cache.name()
                     + " was loaded from a replica or a former primary, and may be old. Expected the primary, but no connection"
                     + " to it can be had. During a switchover, try again. Otherwise let the DataSource lead to a server that takes writes, or accept old values by "
-                    + cache.group.propertyPrefix() + ".replicas=true");
+                    + cache.group().propertyPrefix() + ".replicas=true");
         }
         countReplicaAnswer();
     }
 
     private void countReplicaAnswer() {
-        cache.group.readThrough().answeredByReplica();
+        cache.group().readThrough().answeredByReplica();
     }
 
     void restart() {

@@ -1,8 +1,6 @@
 package dev.lockstep.spring.internal.load;
 
-import dev.lockstep.readthrough.Lookup;
-import dev.lockstep.spring.internal.database.DatabaseCache;
-import dev.lockstep.spring.internal.key.KeyResolver;
+import dev.lockstep.spring.internal.group.CacheGroup;
 import dev.lockstep.spring.internal.key.ResolvedKey;
 import java.util.ArrayList;
 import java.util.List;
@@ -12,10 +10,6 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import org.springframework.cache.Cache;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 import reactor.core.scheduler.Schedulers;
 
 /**
@@ -55,7 +49,7 @@ public final class ManualLoad {
      * found no value.
      */
     public static void begin(PendingLoad load) {
-        abandon(earlier -> earlier.load.cache == load.cache && earlier.load.queryCount() > 0);
+        abandon(earlier -> earlier.load.cache.equals(load.cache) && earlier.load.queryCount() > 0);
         List<ManualLoad> pending = new ArrayList<>(pending());
         if (pending.size() >= MAX_PER_THREAD) {
             load.abandon();
@@ -76,8 +70,9 @@ public final class ManualLoad {
      * {@code fill-on-put=any-load} a load need not query, so only the lifetime applies.
      */
     private synchronized void expireIfIdle(int secondsLeft, int queriesBefore) {
-        boolean mayBeLoading =
-                load.isQuerying() || load.queryCount() != queriesBefore || load.cache.group.fillsOnPutAfterAnyLoad();
+        boolean mayBeLoading = load.isQuerying()
+                || load.queryCount() != queriesBefore
+                || load.cache.group().fillsOnPutAfterAnyLoad();
         if (!ended && secondsLeft > 0 && mayBeLoading) {
             scheduleExpiryCheck(secondsLeft, load.queryCount());
         } else if (tryEnd()) {
@@ -93,9 +88,9 @@ public final class ManualLoad {
     }
 
     /** Removes this thread's load of the key and returns it, for the caller to complete or abandon; null if there is none. */
-    static @Nullable PendingLoad take(DatabaseCache cache, ResolvedKey key) {
+    public static @Nullable PendingLoad take(CacheGroup group, ResolvedKey key) {
         for (ManualLoad manual : pending()) {
-            if (manual.load.isFor(cache, key) && manual.tryEnd()) {
+            if (manual.load.isFor(group, key) && manual.tryEnd()) {
                 remove(manual);
                 return manual.load;
             }
@@ -103,8 +98,8 @@ public final class ManualLoad {
         return null;
     }
 
-    public static void abandon(DatabaseCache cache, ResolvedKey key) {
-        abandon(manual -> manual.load.isFor(cache, key));
+    public static void abandon(CacheGroup group, ResolvedKey key) {
+        abandon(manual -> manual.load.isFor(group, key));
     }
 
     /**
@@ -150,71 +145,5 @@ public final class ManualLoad {
     /** This thread's loads. The list is copied on write, so callers may remove loads while iterating. */
     private static List<ManualLoad> pending() {
         return Objects.requireNonNullElse(PENDING.get(), List.of());
-    }
-
-    /** A {@code Cache.put} of the application, which stores its value only if it completes a {@link ManualLoad}. */
-    public record Put(DatabaseCache cache, KeyResolver resolver) {
-
-        private static final Logger log = LoggerFactory.getLogger(DatabaseCache.class);
-
-        /** Returns false if the put must be treated as an eviction. */
-        public boolean tryFill(Object key, @Nullable Object value) {
-            if (!cache.group.fillsOnPut()) {
-                if (cache.group.shouldLog("put")) {
-                    log.warn(
-                            "Cache.put on the cache {} evicts the key instead of storing the value. If your code puts what it has loaded"
-                                    + " after a miss, set {}.fill-on-put=true",
-                            cache.getName(),
-                            cache.group.propertyPrefix());
-                }
-                return false;
-            }
-            // A put in a transaction is never stored: the database update may still follow, as it does with JPA.
-            boolean inTransaction = TransactionSynchronizationManager.isActualTransactionActive();
-            // Non-null only during a migration, while Spring's ordinary cache still serves reads.
-            Cache ordinary = resolver.ordinaryCache();
-            if (ordinary != null && !inTransaction) {
-                cache.evict(key);
-                ordinary.put(key, value);
-                return true;
-            }
-            ResolvedKey resolved = resolver.resolve(key);
-            PendingLoad load = ManualLoad.take(cache, resolved);
-            try {
-                if (load == null || inTransaction || cache.group.source().holdsConnection() || !load.mayFillOnPut()) {
-                    if (cache.group.shouldLog("put")) {
-                        log.info(
-                                "A Cache.put on the cache {} evicts its key. It stores a value only outside of a transaction, after its thread has"
-                                        + " missed the key and queried the cache's database. For values from another service, set {}.fill-on-put=any-load",
-                                cache.getName(),
-                                cache.group.propertyPrefix());
-                    }
-                    return false;
-                }
-                if (load.hasClaim()) {
-                    load.complete(value, false);
-                    return true;
-                }
-            } finally {
-                if (load != null) {
-                    load.abandon();
-                }
-            }
-            return isAbsentOrEqual(resolved, value);
-        }
-
-        /**
-         * For a load without the claim: waits for the claim's holder, and returns whether the cache then has this value or none. If so, the
-         * put need not evict. Always evicting would keep a key with many concurrent readers from ever staying cached.
-         */
-        private boolean isAbsentOrEqual(ResolvedKey key, @Nullable Object value) {
-            try (Lookup<Object> lookup =
-                    resolver.view(cache.group.readThrough(), key, null).lookUp(key.structured())) {
-                // On a miss, mayFill() means that this lookup got the claim, so no other load is running.
-                return lookup.isFound()
-                        ? resolver.springFormat().hasSameEncoding(lookup.value(), value)
-                        : lookup.mayFill();
-            }
-        }
     }
 }

@@ -1,5 +1,7 @@
 package dev.lockstep.spring.internal.load;
 
+import dev.lockstep.spring.internal.group.UnstoredLoads;
+import dev.lockstep.spring.internal.orm.FirstLevelCaches;
 import java.lang.reflect.AccessibleObject;
 import java.lang.reflect.Method;
 import java.util.Arrays;

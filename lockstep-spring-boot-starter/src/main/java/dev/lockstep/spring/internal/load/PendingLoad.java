@@ -2,11 +2,11 @@ package dev.lockstep.spring.internal.load;
 
 import dev.lockstep.readthrough.Lookup;
 import dev.lockstep.readthrough.PrimaryCheck;
-import dev.lockstep.spring.internal.database.DatabaseCache;
-import dev.lockstep.spring.internal.jdbc.OpenConnections;
-import dev.lockstep.spring.internal.jdbc.ValueSource;
+import dev.lockstep.spring.internal.group.CacheGroup;
+import dev.lockstep.spring.internal.group.UnstoredLoads.Reason;
+import dev.lockstep.spring.internal.group.ValueSource;
 import dev.lockstep.spring.internal.key.ResolvedKey;
-import dev.lockstep.spring.internal.load.UnstoredLoads.Reason;
+import dev.lockstep.spring.internal.orm.FirstLevelCaches;
 import java.sql.Connection;
 import java.util.Collections;
 import java.util.HashSet;
@@ -39,7 +39,7 @@ public final class PendingLoad {
 
     private static final Logger log = LoggerFactory.getLogger(PendingLoad.class);
 
-    final DatabaseCache cache;
+    final LoadTarget cache;
     final ResolvedKey key;
     private final Lookup<Object> lookup;
     /**
@@ -87,7 +87,7 @@ public final class PendingLoad {
      * @param requiresNew whether the method runs in a transaction of its own, by its annotation
      */
     public PendingLoad(
-            DatabaseCache cache,
+            LoadTarget cache,
             ResolvedKey key,
             Lookup<Object> lookup,
             ValueSource source,
@@ -132,15 +132,15 @@ public final class PendingLoad {
     /** Whether each query of the cache's database increments {@link #queryCount}. */
     boolean seesAllQueries() {
         return source.supportsServerCheck()
-                && !cache.group.settings.strict()
+                && !cache.group().settings.strict()
                 && !usedUnwatched
                 && unwatchedConnections.isEmpty()
                 && (requiresNew || !hadBoundConnection);
     }
 
     /** Returns whether this load must not use a value of this cache, which may be older than the load's own lookup. */
-    public boolean bypasses(DatabaseCache inner, ResolvedKey innerKey) {
-        boolean sameDatabase = inner.group.source() == source;
+    public boolean bypasses(CacheGroup inner, ResolvedKey innerKey) {
+        boolean sameDatabase = inner.source() == source;
         if (sameDatabase) {
             bypassedKeys.add(List.of(innerKey.namespace(), innerKey.text()));
         }
@@ -152,8 +152,8 @@ public final class PendingLoad {
         return bypassedKeys.remove(List.of(innerKey.namespace(), innerKey.text()));
     }
 
-    boolean isFor(DatabaseCache other, ResolvedKey otherKey) {
-        return cache.group == other.group && key.isSameEntry(otherKey);
+    boolean isFor(CacheGroup other, ResolvedKey otherKey) {
+        return cache.group() == other && key.isSameEntry(otherKey);
     }
 
     /** Checks the caller's transaction before the load. Returns false if the value will certainly not be cached. */
@@ -161,7 +161,8 @@ public final class PendingLoad {
         boolean usesCallersConnection = hadBoundConnection && !requiresNew;
         // A transaction that has run no statement yet has no snapshot, and so is safe. markIfIdle tests and records
         // that.
-        if (usesCallersConnection && source.markIfIdle(connections.check, cache.group.settings.strict())) {
+        if (usesCallersConnection
+                && source.markIfIdle(connections.check, cache.group().settings.strict())) {
             return true;
         }
         // An external transaction is one that Spring does not manage.
@@ -185,7 +186,7 @@ public final class PendingLoad {
             // Behind a read/write-splitting proxy, this begins a transaction that keeps the statement on the primary.
             // release() and releaseAll() end it.
             connections.prepare(connection);
-            rejectUnless(!cache.group.settings.strict() || source.isDefaultSchema(connection), Reason.UNOBSERVED);
+            rejectUnless(!cache.group().settings.strict() || source.isDefaultSchema(connection), Reason.UNOBSERVED);
 
             if (isEnlisted || !isInTransaction()) {
                 connectionsToCheck.add(connection);
@@ -201,7 +202,7 @@ public final class PendingLoad {
     /** Records a connection whose statements cannot be seen. */
     public void onUnwatchedConnection() {
         usedUnwatched = true;
-        rejectUnless(!cache.group.settings.strict(), Reason.UNOBSERVED);
+        rejectUnless(!cache.group().settings.strict(), Reason.UNOBSERVED);
     }
 
     /**
@@ -210,14 +211,14 @@ public final class PendingLoad {
      */
     public void onOtherDatabase() {
         usedOtherDatabase = true;
-        rejectUnless(!cache.group.isNeverOlder() && !cache.group.settings.strict(), Reason.OTHER_DATABASE);
-        if (cache.group.isNeverOlder()) {
-            if (cache.group.shouldLog("other database")) {
+        rejectUnless(!cache.group().isNeverOlder() && !cache.group().settings.strict(), Reason.OTHER_DATABASE);
+        if (cache.group().isNeverOlder()) {
+            if (cache.group().shouldLog("other database")) {
                 log.warn(
                         "A value of the cache {} is not cached, since its load used another database than the cache's."
                                 + " If its rows are there, name that DataSource in {}.data-source",
-                        cache.getName(),
-                        cache.group.propertyPrefix());
+                        cache.name(),
+                        cache.group().propertyPrefix());
             }
         }
     }
@@ -236,8 +237,9 @@ public final class PendingLoad {
      * Whether the application's explicit {@code Cache.put} may store its value. That requires an observed query and no unwatched
      * connection, unless {@code fill-on-put=any-load} is set.
      */
-    boolean mayFillOnPut() {
-        if ((queryCount() == 0 || usedUnwatched || usedOtherDatabase) && !cache.group.fillsOnPutAfterAnyLoad()) {
+    public boolean mayFillOnPut() {
+        if ((queryCount() == 0 || usedUnwatched || usedOtherDatabase)
+                && !cache.group().fillsOnPutAfterAnyLoad()) {
             return false;
         }
         checkConnections();
@@ -245,7 +247,7 @@ public final class PendingLoad {
         return rejection == null;
     }
 
-    boolean hasClaim() {
+    public boolean hasClaim() {
         return lookup.mayFill();
     }
 
@@ -362,7 +364,8 @@ public final class PendingLoad {
         if (hadBoundConnection || (source.supportsServerCheck() && source.boundConnection() != null)) {
             onChecked(source.mayCacheFromBound(connections.check, hadBoundConnection));
         } else if (anyConnectionChecked) {
-            rejectUnless(!(cache.group.settings.strict() && source.isInUnrelatedTransaction()), Reason.OTHER_DATABASE);
+            rejectUnless(
+                    !(cache.group().settings.strict() && source.isInUnrelatedTransaction()), Reason.OTHER_DATABASE);
         } else if (source.isInUnrelatedTransaction()) {
             reject(Reason.OTHER_DATABASE);
         } else if (!unwatchedConnections.isEmpty()) {
@@ -374,15 +377,15 @@ public final class PendingLoad {
     }
 
     private boolean mayCacheUnobservedLoad() {
-        boolean strict = cache.group.settings.strict();
-        if ((strict || source.supportsServerCheck()) && cache.group.shouldLog("unseen load")) {
+        boolean strict = cache.group().settings.strict();
+        if ((strict || source.supportsServerCheck()) && cache.group().shouldLog("unseen load")) {
             log.warn(
                     "Lockstep saw no query in a load of the cache {}, so it cannot tell whether the value is current. {} {}.strict=true."
                             + " To have a load checked, query on the calling thread, by JdbcTemplate, JPA, MyBatis or in a @Transactional method."
                             + " If the values are in no database, use an ordinary cache: @CachePut stores nothing in a database cache",
-                    cache.getName(),
+                    cache.name(),
                     strict ? "Such values are not cached, because of" : "Such values are cached, unless you set",
-                    cache.group.propertyPrefix());
+                    cache.group().propertyPrefix());
         }
         return !strict && source.caches().mayKeepWhatWasReadByAnyConnection();
     }
@@ -401,10 +404,10 @@ public final class PendingLoad {
                 return;
             }
             if (rejection == null && usedOldEntity != null && value != null) {
-                cache.encode(value); // a serializer may load lazy associations
+                cache.resolver().springFormat().encode(value); // a serializer may load lazy associations
                 checkOldEntities();
             }
-            cache.group.unstoredLoads.record(rejection);
+            cache.group().unstoredLoads.record(rejection);
             if (rejection == null) {
                 lookup.fill(value, cache.expiryOf(key, value, synchronizedLoad));
             }

@@ -1,10 +1,9 @@
-package dev.lockstep.spring.internal.jdbc;
+package dev.lockstep.spring.internal.group;
 
 import dev.lockstep.readthrough.CachedDatabase;
 import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.PrimaryCheck;
-import dev.lockstep.spring.internal.eviction.Eviction;
-import dev.lockstep.spring.internal.load.FirstLevelCaches;
+import dev.lockstep.spring.internal.orm.FirstLevelCaches;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;

@@ -1,4 +1,4 @@
-package dev.lockstep.spring.internal.jdbc;
+package dev.lockstep.spring.internal.load;
 
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -28,7 +28,7 @@ public final class OpenConnections {
     }
 
     /** The connections that a cache load could use without that being reported. */
-    List<Connection> unwatched() {
+    public List<Connection> unwatched() {
         return select(state -> !state.isWatched() || state.isEnlisted());
     }
 

@@ -1,7 +1,7 @@
-package dev.lockstep.spring.internal.eviction;
+package dev.lockstep.spring.internal.jdbc;
 
-import dev.lockstep.spring.internal.jdbc.JdbcSource;
-import dev.lockstep.spring.internal.jdbc.OpenConnections;
+import dev.lockstep.spring.internal.group.Eviction;
+import dev.lockstep.spring.internal.load.OpenConnections;
 import java.lang.reflect.Method;
 import java.sql.Connection;
 import java.sql.SQLException;

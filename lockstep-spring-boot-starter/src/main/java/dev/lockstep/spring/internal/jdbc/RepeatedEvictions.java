@@ -1,5 +1,7 @@
-package dev.lockstep.spring.internal.eviction;
+package dev.lockstep.spring.internal.jdbc;
 
+import dev.lockstep.spring.internal.eviction.TransactionChanges;
+import dev.lockstep.spring.internal.group.Eviction;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.IdentityHashMap;

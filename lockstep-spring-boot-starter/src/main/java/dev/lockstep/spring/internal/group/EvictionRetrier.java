@@ -1,8 +1,7 @@
-package dev.lockstep.spring.internal.eviction;
+package dev.lockstep.spring.internal.group;
 
 import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.Namespace;
-import dev.lockstep.spring.internal.database.CacheGroup;
 import dev.lockstep.spring.internal.key.ResolvedKey;
 import java.time.Duration;
 import java.util.Collection;
@@ -54,7 +53,7 @@ public final class EvictionRetrier implements AutoCloseable {
         this.timeout = timeout;
     }
 
-    void evict(Collection<Eviction> evictions) {
+    public void evict(Collection<Eviction> evictions) {
         if (tryEvict(evictions)) {
             return;
         }

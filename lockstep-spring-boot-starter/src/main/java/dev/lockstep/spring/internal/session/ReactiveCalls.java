@@ -1,6 +1,9 @@
-package dev.lockstep.spring.internal.connection;
+package dev.lockstep.spring.internal.session;
 
-import dev.lockstep.spring.internal.session.RequestSession;
+import dev.lockstep.spring.internal.connection.BlockingStreamReads;
+import dev.lockstep.spring.internal.connection.ExceptionTranslation;
+import dev.lockstep.spring.internal.connection.InterfaceProxy;
+import dev.lockstep.spring.internal.connection.ReactiveCrossSlotFallback;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.reactive.RedisReactiveCommands;
 import java.lang.reflect.Method;

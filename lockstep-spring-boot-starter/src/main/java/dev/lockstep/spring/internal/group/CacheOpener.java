@@ -1,8 +1,7 @@
-package dev.lockstep.spring.internal.database;
+package dev.lockstep.spring.internal.group;
 
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
-import dev.lockstep.spring.internal.jdbc.ValueSource;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
@@ -57,7 +56,7 @@ public final class CacheOpener {
      * @throws DataAccessResourceFailureException if the database is unreachable, or the wait of a caller that may hold a connection times
      *     out
      */
-    OpenCache get() {
+    public OpenCache get() {
         OpenCache cache = opened;
         if (cache == null) {
             cache = await(OPEN_WAIT_NANOS);
@@ -77,7 +76,7 @@ public final class CacheOpener {
     }
 
     /** Describes how the cache is following the database's change log, for health details. Contacts no server. */
-    String describeFollowStatus() {
+    public String describeFollowStatus() {
         OpenCache opened = this.opened;
         if (opened == null && lastFailure instanceof IllegalStateException misconfiguration) {
             return "not open, so its calls fail: " + misconfiguration.getMessage();
@@ -139,7 +138,7 @@ public final class CacheOpener {
         }
     }
 
-    static void runInBackground(Runnable work) {
+    public static void runInBackground(Runnable work) {
         Thread thread = new Thread(work, "lockstep-cache-opening");
         thread.setDaemon(true);
         thread.start();

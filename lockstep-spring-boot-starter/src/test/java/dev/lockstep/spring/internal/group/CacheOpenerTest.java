@@ -1,4 +1,4 @@
-package dev.lockstep.spring.internal.database;
+package dev.lockstep.spring.internal.group;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatRuntimeException;

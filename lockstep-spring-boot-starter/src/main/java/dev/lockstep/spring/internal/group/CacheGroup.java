@@ -1,4 +1,4 @@
-package dev.lockstep.spring.internal.database;
+package dev.lockstep.spring.internal.group;
 
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.FillOnPut;
@@ -7,11 +7,7 @@ import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
 import dev.lockstep.spring.internal.CacheDefinition;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.ExtendedManagers;
-import dev.lockstep.spring.internal.eviction.EvictionRetrier;
 import dev.lockstep.spring.internal.follow.FollowedMethods;
-import dev.lockstep.spring.internal.jdbc.ValueSource;
-import dev.lockstep.spring.internal.key.KeyResolver;
-import dev.lockstep.spring.internal.load.UnstoredLoads;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -45,7 +41,7 @@ public final class CacheGroup {
     private final SingletonSupplier<KeyResolver> rootResolver = SingletonSupplier.of(this::createRootResolver);
     private volatile Set<String> startupPrefixes = Set.of();
 
-    CacheGroup(
+    public CacheGroup(
             String pattern,
             Named settings,
             ExtendedManagers managers,
@@ -92,7 +88,7 @@ public final class CacheGroup {
     }
 
     /** The consistency level as it is written in properties, such as {@code never-older}. */
-    String levelName() {
+    public String levelName() {
         return opener.level().name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
@@ -108,8 +104,7 @@ public final class CacheGroup {
     }
 
     /** Null unless it is set and has an effect: at the other levels, a hit never needs the database. */
-    @Nullable
-    Duration staleIfError() {
+    public @Nullable Duration staleIfError() {
         Duration limit = settings.staleIfError();
         return settings.database() == Level.NEVER_OLDER && limit != null && !limit.isZero() ? limit : null;
     }
@@ -138,7 +133,7 @@ public final class CacheGroup {
         return new KeyResolver(this, managers.define(rootName()), "", null);
     }
 
-    KeyResolver resolverFor(CacheDefinition definition) {
+    public KeyResolver resolverFor(CacheDefinition definition) {
         // A manager with another Redis client labels its values with its name, to keep equal keys apart.
         return new KeyResolver(
                 this,
@@ -151,7 +146,7 @@ public final class CacheGroup {
      * Computes the prefixes that these caches would have at the start if each were configured by its exact name. Pass only names that
      * annotations state: one that is computed in a call may hold a tenant.
      */
-    void recordStartupPrefixes(List<String> names) {
+    public void recordStartupPrefixes(List<String> names) {
         startupPrefixes = names.stream()
                 .map(name -> resolverFor(managers.define(name)).prefixWithoutTenant())
                 .collect(Collectors.toUnmodifiableSet());

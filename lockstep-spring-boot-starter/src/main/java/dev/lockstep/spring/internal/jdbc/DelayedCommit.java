@@ -1,4 +1,4 @@
-package dev.lockstep.spring.internal.eviction;
+package dev.lockstep.spring.internal.jdbc;
 
 import dev.lockstep.spring.internal.Waits;
 import java.lang.reflect.InvocationHandler;

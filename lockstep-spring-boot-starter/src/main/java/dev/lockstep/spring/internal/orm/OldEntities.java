@@ -1,4 +1,4 @@
-package dev.lockstep.spring.internal.load;
+package dev.lockstep.spring.internal.orm;
 
 import dev.lockstep.spring.internal.reflect.Delegates;
 import dev.lockstep.spring.internal.reflect.EntityLookups;

@@ -1,4 +1,4 @@
-package dev.lockstep.spring.internal.load;
+package dev.lockstep.spring.internal.orm;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -33,7 +33,7 @@ public final class FirstLevelCaches {
     }
 
     /** Whether this thread's persistence contexts are known to hold no entities, so that a load must query the database. */
-    static boolean isJpaContextEmpty() {
+    public static boolean isJpaContextEmpty() {
         return !JPA_PRESENT || Jpa.isEmpty();
     }
 
@@ -42,7 +42,7 @@ public final class FirstLevelCaches {
      *
      * @return whether a load with these arguments may have used one so far; null if there are none
      */
-    static @Nullable BooleanSupplier watchOldEntities(@Nullable Object[] arguments) {
+    public static @Nullable BooleanSupplier watchOldEntities(@Nullable Object[] arguments) {
         return isJpaContextEmpty() ? null : Jpa.watch(arguments);
     }
 

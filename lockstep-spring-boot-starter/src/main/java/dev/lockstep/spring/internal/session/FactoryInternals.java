@@ -1,10 +1,9 @@
-package dev.lockstep.spring.internal;
+package dev.lockstep.spring.internal.session;
 
 import dev.lockstep.client.Session;
 import dev.lockstep.client.View;
 import dev.lockstep.spring.internal.connection.InitialConnection;
 import dev.lockstep.spring.internal.connection.ViewConnections;
-import dev.lockstep.spring.internal.session.TokenPartMatcher;
 import dev.lockstep.topology.Deployment;
 
 /** What the starter's other packages need from a {@code LockstepConnectionFactory}. */

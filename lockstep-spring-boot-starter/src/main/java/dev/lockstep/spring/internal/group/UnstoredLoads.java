@@ -1,4 +1,4 @@
-package dev.lockstep.spring.internal.load;
+package dev.lockstep.spring.internal.group;
 
 import java.util.Arrays;
 import java.util.Comparator;

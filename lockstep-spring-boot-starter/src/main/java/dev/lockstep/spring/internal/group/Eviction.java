@@ -1,9 +1,8 @@
-package dev.lockstep.spring.internal.eviction;
+package dev.lockstep.spring.internal.group;
 
 import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.Namespace;
 import dev.lockstep.readthrough.ReadThrough;
-import dev.lockstep.spring.internal.database.CacheGroup;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -36,7 +35,7 @@ public record Eviction(
         }
     }
 
-    Changes toChanges() {
+    public Changes toChanges() {
         Changes changes = new Changes();
         addTo(changes, group.readThrough());
         return changes;
@@ -48,12 +47,12 @@ public record Eviction(
     }
 
     /** Only the part that evicts from Spring's ordinary cache. */
-    Eviction plainPart() {
+    public Eviction plainPart() {
         return new Eviction(group, cacheName, List.of(), null, plainEviction);
     }
 
     /** Removes the entry from Spring's ordinary cache, which processes that have not switched yet still read. Does not throw. */
-    void evictPlain() {
+    public void evictPlain() {
         try {
             if (plainEviction != null) {
                 plainEviction.run();
@@ -63,7 +62,7 @@ public record Eviction(
         }
     }
 
-    void logFailure(Throwable cause) {
+    public void logFailure(Throwable cause) {
         log.error("An entry of the cache {} was not removed, and may be old until it expires", cacheName, cause);
     }
 }

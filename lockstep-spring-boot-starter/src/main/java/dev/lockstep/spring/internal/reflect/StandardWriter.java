@@ -10,7 +10,7 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.util.ReflectionUtils;
 
 /** Reads the settings of Spring Data's own cache writer. Each method throws {@link IllegalStateException} if a member is missing. */
-public record DefaultWriter(RedisCacheWriter writer) {
+public record StandardWriter(RedisCacheWriter writer) {
 
     /** Since Spring Data Redis 4. */
     private static final String ASYNC_WRITES_FIELD = "asynchronousWrites";

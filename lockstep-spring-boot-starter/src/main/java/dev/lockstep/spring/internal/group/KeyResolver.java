@@ -1,4 +1,4 @@
-package dev.lockstep.spring.internal.key;
+package dev.lockstep.spring.internal.group;
 
 import dev.lockstep.readthrough.Namespace;
 import dev.lockstep.readthrough.ReadThrough;
@@ -11,9 +11,10 @@ import dev.lockstep.spring.internal.CacheDefinition;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.DeferredEvictions;
 import dev.lockstep.spring.internal.PinnedKeyCache;
-import dev.lockstep.spring.internal.database.CacheGroup;
-import dev.lockstep.spring.internal.eviction.Eviction;
 import dev.lockstep.spring.internal.follow.FollowedMethods;
+import dev.lockstep.spring.internal.key.ResolvedKey;
+import dev.lockstep.spring.internal.key.SpringCacheFormat;
+import dev.lockstep.spring.internal.key.StructuredKey;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,0 +1,77 @@
+package dev.lockstep.spring.internal.database;
+
+import dev.lockstep.readthrough.Lookup;
+import dev.lockstep.spring.internal.group.CacheGroup;
+import dev.lockstep.spring.internal.group.KeyResolver;
+import dev.lockstep.spring.internal.key.ResolvedKey;
+import dev.lockstep.spring.internal.load.ManualLoad;
+import dev.lockstep.spring.internal.load.PendingLoad;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.cache.Cache;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/** A {@code Cache.put} of the application, which stores its value only if it completes a {@link ManualLoad}. */
+record ManualPut(CacheGroup group, KeyResolver resolver, Cache cache) {
+
+    private static final Logger log = LoggerFactory.getLogger(ManualPut.class);
+
+    /** Returns false if the put must be treated as an eviction. */
+    boolean tryFill(Object key, @Nullable Object value) {
+        if (!group.fillsOnPut()) {
+            if (group.shouldLog("put")) {
+                log.warn(
+                        "Cache.put on the cache {} evicts the key instead of storing the value. If your code puts what it has loaded"
+                                + " after a miss, set {}.fill-on-put=true",
+                        cache.getName(),
+                        group.propertyPrefix());
+            }
+            return false;
+        }
+        // A put in a transaction is never stored: the database update may still follow, as it does with JPA.
+        boolean inTransaction = TransactionSynchronizationManager.isActualTransactionActive();
+        // Non-null only during a migration, while Spring's ordinary cache still serves reads.
+        Cache ordinary = resolver.ordinaryCache();
+        if (ordinary != null && !inTransaction) {
+            cache.evict(key);
+            ordinary.put(key, value);
+            return true;
+        }
+        ResolvedKey resolved = resolver.resolve(key);
+        PendingLoad load = ManualLoad.take(group, resolved);
+        try {
+            if (load == null || inTransaction || group.source().holdsConnection() || !load.mayFillOnPut()) {
+                if (group.shouldLog("put")) {
+                    log.info(
+                            "A Cache.put on the cache {} evicts its key. It stores a value only outside of a transaction, after its thread has"
+                                    + " missed the key and queried the cache's database. For values from another service, set {}.fill-on-put=any-load",
+                            cache.getName(),
+                            group.propertyPrefix());
+                }
+                return false;
+            }
+            if (load.hasClaim()) {
+                load.complete(value, false);
+                return true;
+            }
+        } finally {
+            if (load != null) {
+                load.abandon();
+            }
+        }
+        return isAbsentOrEqual(resolved, value);
+    }
+
+    /**
+     * For a load without the claim: waits for the claim's holder, and returns whether the cache then has this value or none. If so, the
+     * put need not evict. Always evicting would keep a key with many concurrent readers from ever staying cached.
+     */
+    private boolean isAbsentOrEqual(ResolvedKey key, @Nullable Object value) {
+        try (Lookup<Object> lookup =
+                resolver.view(group.readThrough(), key, null).lookUp(key.structured())) {
+            // On a miss, mayFill() means that this lookup got the claim, so no other load is running.
+            return lookup.isFound() ? resolver.springFormat().hasSameEncoding(lookup.value(), value) : lookup.mayFill();
+        }
+    }
+}

@@ -1,0 +1,5 @@
+/** What JPA and MyBatis remember within a request or transaction, which a load might return instead of the current rows. */
+@NullMarked
+package dev.lockstep.spring.internal.orm;
+
+import org.jspecify.annotations.NullMarked;
