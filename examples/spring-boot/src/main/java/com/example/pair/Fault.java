@@ -24,7 +24,9 @@ enum Fault {
     private static final Duration AFTER = Duration.ofSeconds(10);
     private static final Duration REPLICA_DOWNTIME = Duration.ofSeconds(10);
     private static final Duration REDIS_DOWNTIME = Duration.ofMinutes(1);
-    private static final Duration DATABASE_DOWNTIME = Duration.ofSeconds(20);
+    /** Ends between two of the pool's attempts to reconnect, which come every 5 s, so that all applications recover at the same one. */
+    private static final Duration DATABASE_DOWNTIME = Duration.ofSeconds(18);
+
     private static final Duration STEP_INTERVAL = Duration.ofSeconds(2);
     private static final Duration RECOVERY_TIMEOUT = Duration.ofSeconds(90);
 
