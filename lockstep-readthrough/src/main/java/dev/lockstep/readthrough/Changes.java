@@ -173,17 +173,15 @@ public final class Changes {
     }
 
     /**
-     * As {@link #afterCommit}, for a caller that retries. It does not wait for a shard that is known to have no primary.
+     * As {@link #afterwards}, for a caller that retries. It does not wait for a shard that is known to have no primary.
      *
      * @param timeout how long the deletion from each cache may take
      * @return false if some keys may not have been deleted
      */
-    public boolean tryAfterCommit(Duration timeout) {
+    public boolean tryAfterwards(Duration timeout) {
         boolean deleted = true;
         for (ReadThrough<?, ?> cache : keysByCache.keySet()) {
-            if (cache.invalidator() == null) {
-                deleted &= cache.tryDelete(keysOf(cache), timeout);
-            }
+            deleted &= cache.tryDelete(keysOf(cache), timeout);
         }
         return deleted;
     }

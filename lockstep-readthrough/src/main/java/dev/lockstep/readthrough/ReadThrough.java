@@ -10,12 +10,12 @@ import dev.lockstep.readthrough.internal.read.LookupResult;
 import dev.lockstep.readthrough.internal.read.NearValues;
 import dev.lockstep.readthrough.internal.read.ReadExecutor;
 import dev.lockstep.readthrough.internal.read.Refreshes;
+import dev.lockstep.readthrough.internal.read.WaitMode;
 import dev.lockstep.readthrough.internal.redis.Keyspace;
 import dev.lockstep.readthrough.internal.redis.RecentGenerations;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
 import dev.lockstep.readthrough.internal.support.Warnings;
 import dev.lockstep.readthrough.internal.write.Invalidator;
-import io.lettuce.core.RedisException;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -220,16 +220,17 @@ public final class ReadThrough<K, V> {
      * <p>Waits like {@link #get} while another caller loads the value.
      */
     public Lookup<V> lookUp(K key) {
-        return lookUp(key, ReadExecutor.WaitMode.FULL);
+        return lookUp(key, WaitMode.FULL);
     }
 
     /**
      * As {@link #lookUp}, for cases where a running load of the same key may itself be waiting for this caller, for example through a call
      * to another service. Such a wait always times out, so the cache learns a shorter limit. After a timeout, it measures how long the
-     * caller takes to fill or close the result, and limits later waits to twice that time.
+     * caller takes to fill or close the result, and limits later waits to twice that time. It waits for one load only: if that
+     * stores nothing and another has begun, the result is a miss whose value will not be cached.
      */
     public Lookup<V> lookUpWithAdaptiveWait(K key) {
-        return lookUp(key, ReadExecutor.WaitMode.ADAPTIVE);
+        return lookUp(key, WaitMode.ADAPTIVE);
     }
 
     /**
@@ -237,10 +238,10 @@ public final class ReadThrough<K, V> {
      * waiting for that connection. If another load is running, the result is a miss whose value will not be cached.
      */
     public Lookup<V> lookUpWithoutWaiting(K key) {
-        return lookUp(key, ReadExecutor.WaitMode.NONE);
+        return lookUp(key, WaitMode.NONE);
     }
 
-    private Lookup<V> lookUp(K key, ReadExecutor.WaitMode wait) {
+    private Lookup<V> lookUp(K key, WaitMode wait) {
         Keyspace entryKeyspace = keyspaceOf(key);
         LookupResult<V> nearHit = near == null ? null : near.find(entryKeyspace, key);
         return new Lookup<>(nearHit == null ? reads.lookUp(entryKeyspace, key, wait) : nearHit);
@@ -350,7 +351,7 @@ public final class ReadThrough<K, V> {
                 onDeleted(reachable);
             }
             return reachable.size() == redisKeys.size();
-        } catch (RedisException e) {
+        } catch (RuntimeException e) {
             warnings.warnOnce("A deletion from the cache {} failed: {}", keyspace, e.toString());
             return false;
         }

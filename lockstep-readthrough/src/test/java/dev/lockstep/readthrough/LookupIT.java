@@ -15,6 +15,7 @@ import java.sql.Connection;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -102,6 +103,26 @@ class LookupIT {
             });
             assertThat(loads).succeedsWithin(Duration.ofSeconds(40));
             assertThat(prices.stats().waits()).isGreaterThan(50);
+        });
+    }
+
+    @Test
+    void anAdaptiveWaitEndsWithTheFirstLoad() throws Exception {
+        with(TestDatabase.h2(), (database, shop) -> {
+            ReadThrough<Integer, Integer> prices =
+                    shop.cache("in-turn", CacheSpec.json(Integer.class).waitForOthers(Duration.ofMinutes(5)));
+            Lookup<Integer> first = prices.lookUp(1);
+            assertThat(first.mayFill()).isTrue();
+            List<CompletableFuture<Lookup<Integer>>> waiters = Stream.generate(() -> CompletableFuture.supplyAsync(
+                            () -> prices.lookUpWithAdaptiveWait(1), task -> new Thread(task).start()))
+                    .limit(4)
+                    .toList();
+            await().until(() -> prices.stats().waits() == 4);
+
+            first.close();
+
+            waiters.forEach(waiter -> assertThat(waiter).succeedsWithin(Duration.ofSeconds(30)));
+            waiters.forEach(waiter -> waiter.join().close());
         });
     }
 

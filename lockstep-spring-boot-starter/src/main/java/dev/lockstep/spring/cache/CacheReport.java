@@ -46,7 +46,10 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
         LockstepCacheProperties properties = managers.features().properties;
         Map<String, String> caches = new TreeMap<>();
         properties.nearCache().forEach((pattern, near) -> {
-            if (!ineffectiveAtStart.obtain().containsKey(CacheNames.property(CacheFeatures.NEAR_PREFIX, pattern))) {
+            // A limitation of a pattern may concern only one of its caches.
+            Map<String, String> ineffective =
+                    CacheNames.hasWildcard(pattern) ? ineffectiveAtStart.obtain() : ineffectiveProperties();
+            if (!ineffective.containsKey(CacheNames.property(CacheFeatures.NEAR_PREFIX, pattern))) {
                 caches.put(
                         pattern,
                         "near cache of " + near.entries() + " entries"

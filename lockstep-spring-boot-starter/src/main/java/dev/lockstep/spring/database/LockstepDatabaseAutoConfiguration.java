@@ -20,7 +20,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanPostProcessor;
@@ -135,7 +134,7 @@ public class LockstepDatabaseAutoConfiguration {
         /** Reorders advisors, so that {@code @CacheEvict} and {@code @CachePut} run inside the method's transaction. */
         @Bean
         static CacheAdvisorPostProcessor lockstepAnnotatedCalls(
-                BeanFactory beans,
+                ConfigurableListableBeanFactory beans,
                 Environment environment,
                 ObjectProvider<CacheOperationSource> operations,
                 ObjectProvider<PlatformTransactionManager> transactions,

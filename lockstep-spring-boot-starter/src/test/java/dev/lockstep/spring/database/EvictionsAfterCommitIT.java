@@ -9,6 +9,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.readthrough.ReadThrough;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -18,6 +19,8 @@ import org.springframework.cache.Cache;
 import org.springframework.cache.annotation.CacheEvict;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** Evictions that no lock of a transaction protects. */
@@ -62,6 +65,35 @@ class EvictionsAfterCommitIT {
             await().until(() -> !inRedis.peek("1").isFound());
             Shop.fill(cache, 1, () -> prices.of(1));
             assertThat(cache.get(1, Integer.class)).isEqualTo(11);
+        }
+    }
+
+    @Test
+    void evictionsPrecedeTheApplicationsCallbacksAndOutlastARollback() {
+        try (ConfigurableApplicationContext shop = startSoonEqual()) {
+            Shop.Prices prices = shop.getBean(Shop.Prices.class);
+            Cache cache = Shop.cache(shop, "prices");
+            TransactionTemplate transaction = shop.getBean(TransactionTemplate.class);
+            Shop.fill(cache, 1, () -> prices.of(1));
+            Shop.fill(cache, 2, () -> prices.of(2));
+            AtomicInteger afterCommit = new AtomicInteger();
+
+            transaction.executeWithoutResult(status -> {
+                TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+                    @Override
+                    public void afterCommit() {
+                        afterCommit.set(Shop.elsewhere(() -> prices.of(1)));
+                    }
+                });
+                prices.change(1, 11);
+            });
+            transaction.executeWithoutResult(status -> {
+                cache.evict(2);
+                status.setRollbackOnly();
+            });
+
+            assertThat(afterCommit).hasValue(11);
+            assertThat(cache.get(2)).isNull();
         }
     }
 

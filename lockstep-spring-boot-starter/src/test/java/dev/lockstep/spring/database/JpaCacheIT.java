@@ -311,7 +311,7 @@ class JpaCacheIT {
                 others.price(id);
                 assertThat(LockstepHealth.of(other).details().get("cache jpa")).contains("JPA entity", "projection");
                 assertThat(log.lines())
-                        .filteredOn(line -> line.contains("cache jpa "))
+                        .filteredOn(line -> line.contains("cache jpa gets few hits"))
                         .hasSize(1);
 
                 String query = "select p.price from product p where p.id = " + id;
@@ -396,6 +396,24 @@ class JpaCacheIT {
             Listener.changed = product -> {};
         }
         PRODUCTS.incrementAndGet();
+    }
+
+    @Test
+    void aListenerThatOnlyTheCommitCallsEvictsInTime() {
+        try (ConfigurableApplicationContext other = pod();
+                LogLines log = new LogLines(TransactionChanges.class.getName())) {
+            Listener.changed = product -> Shop.cache(other, "jpa").evict(product.id);
+            for (int price = 1; price <= 2; price++) { // the second transaction is flushed first
+                Shop.fill(Shop.cache(shop, "jpa"), id, () -> products.price(id));
+
+                other.getBean(Products.class).changeSilently(id, price);
+
+                assertThat(products.price(id)).isEqualTo(price);
+            }
+            assertThat(log.hasLineWith("cache jpa was changed outside")).isFalse();
+        } finally {
+            Listener.changed = product -> {};
+        }
     }
 
     @Test

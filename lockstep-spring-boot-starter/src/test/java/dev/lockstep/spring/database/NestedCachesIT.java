@@ -18,6 +18,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.cache.Cache;
 import org.springframework.cache.annotation.CacheEvict;
+import org.springframework.cache.annotation.CachePut;
 import org.springframework.cache.annotation.Cacheable;
 import org.springframework.cache.annotation.Caching;
 import org.springframework.cache.concurrent.ConcurrentMapCacheManager;
@@ -26,6 +27,7 @@ import org.springframework.cache.interceptor.SimpleCacheResolver;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.transaction.support.TransactionTemplate;
 
 /** A load of the database cache {@code prices} calls other cached methods. */
 @Execution(ExecutionMode.SAME_THREAD)
@@ -69,6 +71,11 @@ class NestedCachesIT {
             return query(id);
         }
 
+        @Cacheable("unobserved")
+        public int unobserved(int id) {
+            return query(id);
+        }
+
         @Caching(cacheable = @Cacheable("redis"), evict = @CacheEvict("other"))
         public int evicting(int id) {
             return query(id);
@@ -76,11 +83,45 @@ class NestedCachesIT {
 
         @Cacheable("rates")
         public int remote(String currency) {
-            return remoteCalls.incrementAndGet();
+            if (remoteCalls.incrementAndGet() > 1) {
+                throw new IllegalStateException("The service is down");
+            }
+            return 1;
+        }
+
+        @Cacheable(cacheNames = "tree", key = "#depth")
+        public long ordinaryTree(int depth, Inner self, AtomicInteger runs) {
+            runs.addAndGet(query(100) / 1000);
+            return depth < 2 ? 1 : self.ordinaryTree(depth - 1, self, runs) + self.ordinaryTree(depth - 2, self, runs);
+        }
+
+        @Cacheable(cacheNames = "database", key = "'tree' + #depth")
+        public long databaseTree(int depth, Inner self, AtomicInteger runs) {
+            runs.addAndGet(query(100) / 1000);
+            return depth < 2 ? 1 : self.databaseTree(depth - 1, self, runs) + self.databaseTree(depth - 2, self, runs);
         }
 
         public int remoteCalls() {
             return remoteCalls.get();
+        }
+    }
+
+    /** Its cache is its only store. */
+    static class Flags {
+        private final AtomicInteger reads = new AtomicInteger();
+
+        @Cacheable("flags")
+        public int get(String name) {
+            return -reads.incrementAndGet();
+        }
+
+        @CachePut("flags")
+        public int set(String name) {
+            return 1;
+        }
+
+        public int reads() {
+            return reads.get();
         }
     }
 
@@ -98,7 +139,7 @@ class NestedCachesIT {
                 redis,
                 Shop.database(),
                 Shop.class,
-                "spring.main.sources=" + Inner.class.getName(),
+                "spring.main.sources=" + Inner.class.getName() + "," + Flags.class.getName(),
                 "lockstep.database.create-tables=true",
                 "lockstep.cache.prices.database=never-older",
                 "lockstep.cache.database.database=never-older");
@@ -171,8 +212,41 @@ class NestedCachesIT {
             assertThat(outer.get(id, Integer.class)).isEqualTo(10 * id);
         }
 
-        assertThat(inner.remoteCalls())
-                .as("its own miss, and one run to observe it")
-                .isEqualTo(2);
+        assertThat(inner.remoteCalls()).as("its own miss, and one probe").isEqualTo(2);
+    }
+
+    @Test
+    void aBeanWithoutADatabaseAlwaysUsesItsCache() {
+        Flags flags = shop.getBean(Flags.class);
+        flags.set("sale");
+        int id = IDS.incrementAndGet();
+
+        int loaded = shop.getBean(TransactionTemplate.class)
+                .execute(status -> load(id, () -> inner.query(id) * flags.get("sale")));
+
+        assertThat(loaded).isEqualTo(10 * id);
+        assertThat(flags.reads()).isZero();
+    }
+
+    @Test
+    void aHitThatCannotBeJudgedIsReturnedButNotStored() {
+        int id = outdate(inner::unobserved);
+
+        int loaded = shop.getBean(TransactionTemplate.class).execute(status -> load(id, () -> inner.unobserved(id)));
+
+        assertThat(loaded).isEqualTo(inner.unobserved(id));
+        assertThat(outer.get(id)).isNull();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aRecursionLoadsEachKeyOnlyAFewTimes(boolean database) {
+        AtomicInteger runs = new AtomicInteger();
+
+        int loaded = load(IDS.incrementAndGet(), () ->
+                (int) (database ? inner.databaseTree(20, inner, runs) : inner.ordinaryTree(20, inner, runs)));
+
+        assertThat(loaded).isEqualTo(10_946);
+        assertThat(runs).hasValueBetween(21, 100);
     }
 }

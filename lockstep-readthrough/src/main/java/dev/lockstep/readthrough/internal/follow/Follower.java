@@ -230,8 +230,9 @@ final class Follower {
         // Commits the heartbeat, and returns the gate row as the follower's own connection reads it.
         ChangeLog.GateReply gateReply = changeLog.writeHeartbeat(token);
         if (!gateReply.server().equals(dependencies.gate().primaryServer())) {
-            throw new SQLException("The follower's connection leads to another database (" + gateReply.server()
-                    + ") than the cache's own");
+            throw new SQLException(
+                    "The follower's connection leads to another database (" + gateReply.server()
+                            + ") than the cache's own. That passes after a restart or a switchover; otherwise check the follower's URL");
         }
         GateState gate = GateState.parse(GateTable.stripServerTag(gateReply.state()));
         Map<EpochKey, Long> redisTimesMillis = new HashMap<>();

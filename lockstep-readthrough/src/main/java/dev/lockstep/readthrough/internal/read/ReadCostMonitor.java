@@ -77,7 +77,7 @@ final class ReadCostMonitor {
         if (spec.maxWaitNanos() > 0) {
             warnings.warnOnce(
                     "A read of the cache {} waited {} ms for another caller's load, and now loads by itself. If loads take"
-                            + " longer than that, raise waitForOthers",
+                            + " longer than that, raise waitForOthers in the CacheSpec. With Spring, no action is needed",
                     keyspace,
                     TimeUnit.NANOSECONDS.toMillis(spec.maxWaitNanos()));
         }

@@ -50,15 +50,6 @@ public final class ReadExecutor<K, V> {
     private static final long INITIAL_BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
     private static final long MAX_BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
-    /** How long a lookup waits for another caller's load. */
-    public enum WaitMode {
-        NONE,
-        /** Like {@link #FULL}, but after a timeout the limit adapts to how long loads take. */
-        ADAPTIVE,
-        /** Up to the cache's configured maximum. */
-        FULL
-    }
-
     /** Receives each hit; must not block. */
     public interface HitListener<K> {
         void onHit(Keyspace keyspace, K key, String payload);
@@ -140,6 +131,11 @@ public final class ReadExecutor<K, V> {
 
         boolean waitsAdaptively;
         boolean waitTimedOut;
+
+        @Nullable
+        String firstOtherClaim;
+
+        boolean sawLaterClaim;
 
         Read(Keyspace keyspace, K key) {
             this.keyspace = keyspace;
@@ -240,6 +236,10 @@ public final class ReadExecutor<K, V> {
                 if (!reply.replicationId().isEmpty()) {
                     gate.pollFaster();
                 }
+            }
+            if (state.nextStep() == ReadState.Step.AWAIT_OTHER_LOAD) {
+                sawLaterClaim = firstOtherClaim != null && !firstOtherClaim.equals(reply.text());
+                firstOtherClaim = firstOtherClaim == null ? reply.text() : firstOtherClaim;
             }
             if (state.nextStep() == ReadState.Step.CHECK_LOCKS) {
                 missed = true;
@@ -470,7 +470,7 @@ public final class ReadExecutor<K, V> {
                 return LookupResult.found(read.value);
             }
             checkLocks(List.of(read));
-            if (waitMode == WaitMode.NONE && read.state.nextStep() == ReadState.Step.AWAIT_OTHER_LOAD) {
+            if (read.state.nextStep() == ReadState.Step.AWAIT_OTHER_LOAD && !waitMode.waitsFor(!read.sawLaterClaim)) {
                 read.state = read.state.afterGetOrClaim(EntryReply.UNAVAILABLE, EntryReply.UNAVAILABLE);
             }
             if (read.isHeld() || read.state.nextStep() == ReadState.Step.LOAD_UNCACHED) {

@@ -7,6 +7,7 @@ import dev.lockstep.spring.internal.load.CachedCall;
 import dev.lockstep.spring.internal.load.NestedCalls;
 import java.lang.reflect.Method;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -15,6 +16,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
+import javax.sql.DataSource;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -26,8 +29,8 @@ import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.support.ComposablePointcut;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
 import org.springframework.aop.support.StaticMethodMatcher;
-import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.config.SmartInstantiationAwareBeanPostProcessor;
 import org.springframework.cache.Cache;
 import org.springframework.cache.CacheManager;
@@ -63,7 +66,7 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
 
     private static final String ENTERED_ATTRIBUTE = CacheAdvisorPostProcessor.class.getName() + ".entered";
 
-    private final BeanFactory beans;
+    private final ConfigurableListableBeanFactory beans;
     private final CacheNames databaseCacheNames;
     private final ObjectProvider<CacheOperationSource> operationSources;
     private final ObjectProvider<PlatformTransactionManager> transactionManagers;
@@ -76,7 +79,6 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
     private final OperationMatcher databaseMethods;
     private final OperationMatcher ordinaryReadMethods;
     private final OperationMatcher changeMethods;
-    private final NestedCalls nestedCalls = new NestedCalls();
     private final Set<String> interceptedBeans = ConcurrentHashMap.newKeySet();
     private volatile @Nullable CacheOperationSource operationSource;
 
@@ -85,7 +87,7 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
      * @param preCommitPatterns the caches that must be invalidated before the commit
      */
     public CacheAdvisorPostProcessor(
-            BeanFactory beans,
+            ConfigurableListableBeanFactory beans,
             ObjectProvider<CacheOperationSource> operationSources,
             ObjectProvider<PlatformTransactionManager> transactionManagers,
             ObjectProvider<TransactionAttributeSource> transactionAttributes,
@@ -125,7 +127,7 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
         for (Object layer = bean; layer instanceof Advised proxy; layer = AopProxyUtils.getSingletonTarget(layer)) {
             int cacheIndex = indexOf(proxy, BeanFactoryCacheOperationSourceAdvisor.class);
             if (cacheIndex >= 0 && !proxy.isFrozen()) {
-                rearrangeAdvisors(proxy, cacheIndex);
+                rearrangeAdvisors(proxy, cacheIndex, name);
                 interceptedBeans.add(name);
             }
         }
@@ -151,7 +153,7 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
      * {@link #evictOnFailure}, Spring's cache interceptor, {@link #runMethod}, the transaction of other methods, and {@link #markEntered}.
      * A transaction advisor that is already outside the cache interceptor stays there.
      */
-    private void rearrangeAdvisors(Advised proxy, int cacheIndex) {
+    private void rearrangeAdvisors(Advised proxy, int cacheIndex, String name) {
         int transactionIndex = indexOf(proxy, BeanFactoryTransactionAttributeSourceAdvisor.class);
         if (transactionIndex > cacheIndex) {
             var original = (BeanFactoryTransactionAttributeSourceAdvisor) proxy.getAdvisors()[transactionIndex];
@@ -168,8 +170,10 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
             proxy.addAdvisor(cacheIndex++, around(preCommitMethods, this::inTransaction));
         }
         var caching = (BeanFactoryCacheOperationSourceAdvisor) proxy.getAdvisors()[cacheIndex];
+        Supplier<Boolean> dependsOnDatabase = SingletonSupplier.of(() -> dependsOnDataSource(name, new HashSet<>()));
+        NestedCalls nestedCalls = new NestedCalls(dependsOnDatabase::get);
         proxy.replaceAdvisor(caching, new DefaultPointcutAdvisor(caching.getPointcut(), (MethodInterceptor)
-                invocation -> useCaches(invocation, (MethodInterceptor) caching.getAdvice())));
+                invocation -> useCaches(invocation, (MethodInterceptor) caching.getAdvice(), nestedCalls)));
         SingletonSupplier<FailureEvictor> failureEvictor = SingletonSupplier.of(
                 () -> new FailureEvictor((CacheAspectSupport) caching.getAdvice(), beans, databaseCacheNames));
         proxy.addAdvisor(cacheIndex + 1, around(cachedMethods, this::runMethod));
@@ -180,21 +184,26 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
     }
 
     /** Calls Spring's cache interceptor, unless it could bring an old value into the load of a database cache. */
-    private @Nullable Object useCaches(MethodInvocation invocation, MethodInterceptor caching) throws Throwable {
+    private @Nullable Object useCaches(MethodInvocation invocation, MethodInterceptor caching, NestedCalls nestedCalls)
+            throws Throwable {
         Method method = invocation.getMethod();
         Class<?> type = typeOf(invocation);
         if (!NestedCalls.isNested() || !ordinaryReadMethods.matches(method, type)) {
             return caching.invoke(invocation);
         }
-        NestedCalls.Kind kind;
-        if (changeMethods.matches(method, type)) {
-            kind = NestedCalls.Kind.ALSO_CHANGES;
-        } else if (databaseMethods.matches(method, type)) {
-            kind = NestedCalls.Kind.ALSO_DATABASE_CACHES;
-        } else {
-            kind = NestedCalls.Kind.ONLY_ORDINARY_CACHES;
-        }
-        return nestedCalls.invoke(invocation, type, kind, caching);
+        boolean changesCaches = changeMethods.matches(method, type);
+        // A database cache among its caches shows that the method queries, and must get no value from a probe.
+        return databaseMethods.matches(method, type) && !changesCaches
+                ? invocation.proceed()
+                : nestedCalls.invoke(invocation, caching, changesCaches);
+    }
+
+    /** Whether a DataSource is among the bean's direct or indirect dependencies. */
+    private boolean dependsOnDataSource(String bean, Set<String> visited) {
+        return visited.add(bean)
+                && ((beans.containsBean(bean) && beans.isTypeMatch(bean, DataSource.class))
+                        || Stream.of(beans.getDependenciesForBean(bean))
+                                .anyMatch(dependency -> dependsOnDataSource(dependency, visited)));
     }
 
     /**

@@ -15,6 +15,8 @@ import dev.lockstep.spring.internal.key.ResolvedKey;
 import dev.lockstep.spring.internal.load.CachedCall;
 import dev.lockstep.spring.internal.load.LoadTarget;
 import dev.lockstep.spring.internal.load.ManualLoad;
+import dev.lockstep.spring.internal.load.NestedCalls;
+import dev.lockstep.spring.internal.load.NestedEntry;
 import dev.lockstep.spring.internal.load.PendingLoad;
 import dev.lockstep.spring.internal.orm.FirstLevelCaches;
 import java.util.concurrent.Callable;
@@ -78,7 +80,7 @@ public final class DatabaseCache implements Cache {
     /** The ordinary cache if it serves this read, at the level prepare; else null. */
     private @Nullable Cache ordinaryCacheFor(ResolvedKey key) {
         Cache ordinary = keyResolver.get().ordinaryCache();
-        return ordinary == null || opener.getOrNull() == null || isChangedInTransaction(key) || isNestedInLoad(key)
+        return ordinary == null || opener.getOrNull() == null || isChangedInTransaction(key) || nestedEntry(key) != null
                 ? null
                 : ordinary;
     }
@@ -94,14 +96,13 @@ public final class DatabaseCache implements Cache {
         return changes != null && changes.has(group, key);
     }
 
-    /** Whether another key of this database is being loaded, whose value would keep an old value of this one beyond its eviction. */
-    private boolean isNestedInLoad(ResolvedKey key) {
-        for (PendingLoad load : CachedCall.runningLoads()) {
-            if (load.bypasses(group, key)) {
-                return true;
-            }
-        }
-        return false;
+    private LoadTarget target() {
+        return new LoadTarget(group, name, keyResolver.get());
+    }
+
+    /** Null unless another key of this database is being loaded. */
+    private @Nullable NestedEntry nestedEntry(ResolvedKey key) {
+        return NestedCalls.isNested() && opener.getOrNull() != null ? NestedEntry.of(target(), key) : null;
     }
 
     /**
@@ -115,11 +116,12 @@ public final class DatabaseCache implements Cache {
         if (opened == null) {
             return null;
         }
-        if (isChangedInTransaction(key) || group.retrier.isPending(key) || isNestedInLoad(key)) {
+        NestedEntry nested = nestedEntry(key);
+        if (nested != null || isChangedInTransaction(key) || group.retrier.isPending(key)) {
             if (call != null) {
                 call.expectPut();
             }
-            return null;
+            return nested == null ? null : nested.get();
         }
         if (call != null) {
             call.awaitEvictions();
@@ -180,12 +182,11 @@ public final class DatabaseCache implements Cache {
         } else {
             readThrough.recordUncachedLoad();
         }
-        PendingLoad load = new PendingLoad(
-                new LoadTarget(group, name, keyResolver.get()), key, lookup, opened.source(), call, requiresNew);
+        PendingLoad load = new PendingLoad(target(), key, lookup, opened.source(), call, requiresNew);
         // mayFill() means that this caller holds the claim. Release it if the transaction may see old or uncommitted
         // data.
         if (!readsLatest || (lookup.mayFill() && !load.checkTransaction())) {
-            group.unstoredLoads.record(UnstoredLoads.Reason.TRANSACTION);
+            group.unstoredLoads.record(name, call == null ? null : call.method(), UnstoredLoads.Reason.TRANSACTION);
             load.abandon(); // now, so that nobody waits for it
         }
         // Keep the load until its put. A never-older cache does so even without a claim, to verify that the primary
@@ -302,14 +303,19 @@ public final class DatabaseCache implements Cache {
             }
             completeLoad(call, resolved, value, false);
         } else if (call != null
-                || !(followsBypass(key) || new ManualPut(group, keyResolver.get(), this).tryFill(key, value))) {
+                || !(tryPutNested(key, value) || new ManualPut(group, keyResolver.get(), this).tryFill(key, value))) {
             evict(key);
         }
     }
 
-    private boolean followsBypass(Object key) {
-        return CachedCall.runningLoads().stream()
-                .anyMatch(load -> load.takeBypassed(keyResolver.get().resolve(key)));
+    private boolean tryPutNested(Object key, @Nullable Object value) {
+        NestedEntry nested =
+                NestedCalls.isNested() ? nestedEntry(keyResolver.get().resolve(key)) : null;
+        if (nested == null || !nested.wasMissed()) {
+            return false;
+        }
+        nested.put(value);
+        return true;
     }
 
     /** Looks the key up without claiming it, since the value was computed before this call and may be stale. */
@@ -332,9 +338,11 @@ public final class DatabaseCache implements Cache {
     private void completeLoad(CachedCall call, ResolvedKey key, @Nullable Object value, boolean synchronizedLoad) {
         PendingLoad load = call.takeLoad(group, key);
         if (load == null) {
-            return;
-        }
-        if (call.isAsync()) {
+            NestedEntry nested = call.isAsync() ? null : nestedEntry(key);
+            if (nested != null) {
+                nested.put(value);
+            }
+        } else if (call.isAsync()) {
             load.completeAsync(value);
         } else {
             load.complete(value, synchronizedLoad);

@@ -208,10 +208,10 @@ public final class DatabaseCaches
                         (patternsWithoutAnnotation.contains(group.pattern) ? "no annotation names it; " : "")
                                 + group.opener.describeFollowStatus());
             }
-            String unstored = group.unstoredLoads.describe();
-            if (unstored != null) {
-                details.merge("cache " + group.pattern, unstored, (first, second) -> first + "; " + second);
-            }
+            group.unstoredLoads
+                    .describe()
+                    .forEach((cache, text) ->
+                            details.merge("cache " + cache, text, (first, second) -> first + "; " + second));
         }
         return details;
     }

@@ -18,6 +18,12 @@ import org.springframework.transaction.TransactionStatus;
  */
 public final class CommitHook implements TransactionExecutionListener, BeanPostProcessor {
 
+    /**
+     * Whether a commit's own flush has ever evicted. Each such eviction waits for near caches by itself, so later transactions are flushed
+     * first. Others are not, since a failed flush throws other exceptions than a failed commit.
+     */
+    private volatile boolean evictsInCommit;
+
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
         if (bean instanceof ConfigurableTransactionManager manager) {
@@ -36,25 +42,29 @@ public final class CommitHook implements TransactionExecutionListener, BeanPostP
         }
         // Lets running cache loads check this transaction's connection; true stands for a commit.
         CachedCall.onTransactionEnding(true);
-        if (TransactionChanges.current() == null) {
+        TransactionChanges changes = TransactionChanges.currentOrRegister();
+        if (changes == null) {
             return;
         }
         try {
             // Flush first. Otherwise JPA would write while the cache keys' database locks are held, and might evict
             // more keys.
-            if (transaction instanceof TransactionStatus status && !transaction.isReadOnly()) {
+            if (transaction instanceof TransactionStatus status
+                    && !transaction.isReadOnly()
+                    && (evictsInCommit || !changes.isEmpty())) {
                 status.flush();
             }
-            TransactionChanges changes = TransactionChanges.current();
-            if (changes != null) {
-                changes.beforeCommit();
-            }
+            changes.beforeCommit(() -> evictsInCommit = true);
         } catch (SQLException | TransactionException e) {
-            throw new DataAccessResourceFailureException(
-                    "The transaction is rolled back, since its caches could not be prepared for the commit: "
-                            + e.getMessage(),
-                    e);
+            throw notPrepared(e);
         }
+    }
+
+    static DataAccessResourceFailureException notPrepared(Exception cause) {
+        return new DataAccessResourceFailureException(
+                "The transaction is rolled back, since its caches could not be prepared for the commit: "
+                        + cause.getMessage(),
+                cause);
     }
 
     @Override

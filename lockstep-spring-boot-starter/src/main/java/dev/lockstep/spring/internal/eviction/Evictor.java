@@ -4,6 +4,7 @@ import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.spring.internal.group.CacheGroup;
 import dev.lockstep.spring.internal.group.Eviction;
 import dev.lockstep.spring.internal.load.CachedCall;
+import dev.lockstep.spring.internal.load.NestedEntry;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
@@ -21,6 +22,7 @@ public final class Evictor {
 
     /** @param key the application's key; null for the whole cache */
     public static void request(Eviction eviction, @Nullable Object key) {
+        NestedEntry.forgetAll();
         CacheGroup group = eviction.group();
         TransactionChanges changes = TransactionChanges.currentOrRegister();
         CachedCall call = CachedCall.current();
@@ -30,6 +32,9 @@ public final class Evictor {
         if (changes != null) {
             try {
                 changes.add(eviction);
+                if (call == null || !call.isFailing()) {
+                    changes.addForRollback(eviction);
+                }
                 // A routing DataSource may run its own transaction, which Spring's commit and rollback do not control.
                 group.source().evictInExternalTransaction(eviction);
             } catch (DataAccessResourceFailureException e) {

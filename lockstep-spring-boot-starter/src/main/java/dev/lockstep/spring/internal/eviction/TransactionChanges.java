@@ -33,14 +33,17 @@ public final class TransactionChanges implements TransactionSynchronization {
     private final Map<ValueSource, Changes> changesBySource = new LinkedHashMap<>();
     /** The evictions from Spring's ordinary caches of the same names, which other code may still read. */
     private final Set<Eviction> plainEvictions = new LinkedHashSet<>();
-    /** The group of each changed cache, by the cache's name. */
-    private final Map<String, CacheGroup> groupByCache = new LinkedHashMap<>();
-    /** The evictions of soon-equal caches, which follow the commit. */
-    private final Map<CacheGroup, List<Eviction>> postCommitEvictions = new LinkedHashMap<>();
+    /** All evictions, by the group of their cache. */
+    private final Map<CacheGroup, List<Eviction>> evictionsByGroup = new LinkedHashMap<>();
+    /** The evictions that Spring's own cache would have made whatever becomes of the transaction. */
+    private final Map<CacheGroup, List<Eviction>> rollbackEvictions = new LinkedHashMap<>();
     /** The databases whose evictions were all handled before the commit. */
     private final Set<ValueSource> preparedSources = new HashSet<>();
 
     private @Nullable RuntimeException commitFailure;
+
+    /** Non-null between {@link #beforeCommit} and the commit. It learns that an eviction came that late. */
+    private @Nullable Runnable onEvictionInCommit;
 
     /** The changes of the current transaction; null if there are none. */
     public static @Nullable TransactionChanges current() {
@@ -67,20 +70,36 @@ public final class TransactionChanges implements TransactionSynchronization {
     }
 
     public void add(Eviction eviction) {
-        ValueSource source = eviction.group().source();
-        eviction.addTo(
-                changesBySource.computeIfAbsent(source, any -> new Changes()),
-                eviction.group().readThrough());
-        if (eviction.group().isSoonEqual()) {
-            postCommitEvictions
-                    .computeIfAbsent(eviction.group(), any -> new ArrayList<>())
-                    .add(eviction);
-        }
-        groupByCache.put(eviction.cacheName(), eviction.group());
+        CacheGroup group = eviction.group();
+        ValueSource source = group.source();
+        boolean wasPrepared = preparedSources.remove(source) || !changesBySource.containsKey(source);
+        eviction.addTo(changesBySource.computeIfAbsent(source, any -> new Changes()), group.readThrough());
+        evictionsByGroup.computeIfAbsent(group, any -> new ArrayList<>()).add(eviction);
         if (eviction.plainEviction() != null) {
             plainEvictions.add(eviction.plainPart());
         }
-        preparedSources.remove(source);
+        // JPA flushes within its commit, and an entity listener may evict then.
+        if (onEvictionInCommit != null) {
+            onEvictionInCommit.run();
+            try {
+                if (source.beforeCommit(eviction.toChanges()) && wasPrepared) {
+                    preparedSources.add(source);
+                }
+            } catch (SQLException e) {
+                throw CommitHook.notPrepared(e);
+            }
+        }
+    }
+
+    /** The application may have evicted because the value was old, as after a failed optimistic lock. */
+    void addForRollback(Eviction eviction) {
+        rollbackEvictions
+                .computeIfAbsent(eviction.group(), any -> new ArrayList<>())
+                .add(eviction);
+    }
+
+    boolean isEmpty() {
+        return changesBySource.isEmpty() && commitFailure == null;
     }
 
     /** Makes the commit fail because an eviction could not be registered, even if the caller catches that exception. */
@@ -94,7 +113,7 @@ public final class TransactionChanges implements TransactionSynchronization {
     }
 
     /** Locks and evicts the keys of never-older caches, for each database that takes part in this transaction. */
-    void beforeCommit() throws SQLException {
+    void beforeCommit(Runnable onLaterEviction) throws SQLException {
         if (commitFailure != null) {
             throw new SQLException(commitFailure.getMessage(), commitFailure);
         }
@@ -103,14 +122,40 @@ public final class TransactionChanges implements TransactionSynchronization {
                 preparedSources.add(entry.getKey());
             }
         }
+        onEvictionInCommit = onLaterEviction;
     }
 
-    /** Deletes the keys of soon-equal caches, and those that were not reported before the commit. */
+    /** Precedes the application's callbacks, which may read the caches. */
+    @Override
+    public int getOrder() {
+        return HIGHEST_PRECEDENCE;
+    }
+
+    @Override
+    public void afterCommit() {
+        afterCompletion(STATUS_COMMITTED);
+    }
+
+    /** Makes the evictions that are still due. After a commit this runs twice, since the application's callbacks may add more. */
     @Override
     public void afterCompletion(int status) {
+        onEvictionInCommit = null;
         if (status == STATUS_ROLLED_BACK) {
-            return;
+            rollbackEvictions.forEach((group, evictions) -> {
+                group.retrier.evictAfterRollback(evictions);
+                evictions.stream().map(Eviction::plainPart).distinct().forEach(Eviction::evictPlain);
+            });
+        } else {
+            evictAfterCommit(status == STATUS_COMMITTED);
         }
+        changesBySource.clear();
+        plainEvictions.clear();
+        evictionsByGroup.clear();
+        rollbackEvictions.clear();
+        preparedSources.clear();
+    }
+
+    private void evictAfterCommit(boolean isCertain) {
         long waitNanos = 0;
         for (Map.Entry<ValueSource, Changes> entry : changesBySource.entrySet()) {
             try {
@@ -125,22 +170,18 @@ public final class TransactionChanges implements TransactionSynchronization {
                         e);
             }
         }
-        postCommitEvictions.forEach((group, evictions) -> group.retrier.evict(evictions));
+        evictionsByGroup.forEach((group, evictions) -> {
+            if (group.isSoonEqual()) {
+                group.retrier.evict(evictions);
+            } else if (isCertain && !preparedSources.contains(group.source()) && group.shouldLog("late eviction")) {
+                log.warn(
+                        "The cache {} was changed outside of a transaction of its database, so it evicts only after the commit. If the"
+                                + " process dies in between, the old value stays until it expires. If the rows are in another DataSource, set {}.data-source",
+                        evictions.get(0).cacheName(),
+                        group.propertyPrefix());
+            }
+        });
         Waits.sleepUninterruptibly(waitNanos);
-        if (status == STATUS_COMMITTED) {
-            groupByCache.forEach(this::warnIfEvictedLate);
-        }
         plainEvictions.forEach(Eviction::evictPlain);
-    }
-
-    /** Warns once that readers may have got an older value between the commit and the eviction. */
-    private void warnIfEvictedLate(String cache, CacheGroup group) {
-        if (!preparedSources.contains(group.source()) && !group.isSoonEqual() && group.shouldLog("late eviction")) {
-            log.warn(
-                    "The cache {} was changed outside of a transaction of its database, so it evicts only after the commit. If the"
-                            + " process dies in between, the old value stays until it expires. If the rows are in another DataSource, set {}.data-source",
-                    cache,
-                    group.propertyPrefix());
-        }
     }
 }

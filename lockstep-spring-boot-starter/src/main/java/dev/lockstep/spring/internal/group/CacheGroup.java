@@ -28,7 +28,6 @@ public final class CacheGroup {
     public final String pattern;
     public final Named settings;
     public final CacheOpener opener;
-    /** Used only at the level soon-equal. */
     public final EvictionRetrier retrier;
 
     public final UnstoredLoads unstoredLoads;
@@ -53,7 +52,7 @@ public final class CacheGroup {
         this.followedMethods = followedMethods;
         opener = new CacheOpener(Objects.requireNonNull(settings.database()), () -> open.apply(this));
         retrier = new EvictionRetrier(this, managers::evictionTimeout);
-        unstoredLoads = new UnstoredLoads(pattern, propertyPrefix());
+        unstoredLoads = new UnstoredLoads(propertyPrefix());
     }
 
     /**

@@ -17,14 +17,15 @@ import org.slf4j.LoggerFactory;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * Runs the evictions of a group of soon-equal caches, and retries failed ones in the background. They follow a commit, so the caller could
- * do nothing about a failure. Thread-safe.
+ * Runs a group's evictions that follow a transaction, and retries failed ones in the background, since the caller could do nothing about
+ * a failure. These are the evictions of soon-equal caches, and those of a transaction that has rolled back. Thread-safe.
  */
 public final class EvictionRetrier implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(EvictionRetrier.class);
 
     private static final long RETRY_MILLIS = 100;
+    private static final Duration ROLLBACK_TIMEOUT = Duration.ofMillis(250);
     private static final int BATCH_SIZE = 500;
     /** Beyond this, the whole group is cleared instead. */
     private static final int MAX_PENDING_KEYS = 100_000;
@@ -54,7 +55,16 @@ public final class EvictionRetrier implements AutoCloseable {
     }
 
     public void evict(Collection<Eviction> evictions) {
-        if (tryEvict(evictions)) {
+        evict(evictions, timeout.get());
+    }
+
+    /** Nothing has changed that would be worth a wait for a failover. */
+    public void evictAfterRollback(Collection<Eviction> evictions) {
+        evict(evictions, ROLLBACK_TIMEOUT);
+    }
+
+    private void evict(Collection<Eviction> evictions, Duration wait) {
+        if (tryEvict(evictions, wait)) {
             return;
         }
         (pending.size() < MAX_PENDING_KEYS
@@ -78,10 +88,10 @@ public final class EvictionRetrier implements AutoCloseable {
                 || namespace.parents().stream().anyMatch(parent -> pending.containsKey(new Target(parent, null)));
     }
 
-    private boolean tryEvict(Collection<Eviction> evictions) {
+    private boolean tryEvict(Collection<Eviction> evictions, Duration wait) {
         Changes changes = new Changes();
         evictions.forEach(eviction -> eviction.addTo(changes, group.readThrough()));
-        return changes.tryAfterCommit(timeout.get());
+        return changes.tryAfterwards(wait);
     }
 
     private void defer(Eviction eviction) {
@@ -121,7 +131,7 @@ public final class EvictionRetrier implements AutoCloseable {
         while (!pending.isEmpty()) {
             List<Map.Entry<Target, Pending>> batch =
                     pending.entrySet().stream().limit(BATCH_SIZE).toList();
-            if (!tryEvict(batch.stream().map(entry -> entry.getValue().eviction).toList())) {
+            if (!tryEvict(batch.stream().map(entry -> entry.getValue().eviction).toList(), timeout.get())) {
                 return false;
             }
             batch.forEach(entry -> pending.remove(entry.getKey(), entry.getValue()));

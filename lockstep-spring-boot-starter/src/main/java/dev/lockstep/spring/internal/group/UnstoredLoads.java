@@ -1,14 +1,21 @@
 package dev.lockstep.spring.internal.group;
 
+import dev.lockstep.spring.internal.BeanMethod;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells the user if most recent loads of a cache were not stored because of how the application runs them. Loads that had no right to fill
+ * Tells the user if most recent loads of one of a group's caches were not stored because of how the application runs them. Loads that had no right to fill
  * their key, as in an outage, do not count. Thread-safe.
  */
 public final class UnstoredLoads {
@@ -16,6 +23,9 @@ public final class UnstoredLoads {
     private static final Logger log = LoggerFactory.getLogger(UnstoredLoads.class);
 
     private static final int WINDOW = 20;
+
+    /** A pattern may cover a cache for each tenant. */
+    private static final int MAX_CACHES = 100;
 
     /** Why a loaded value was not stored. In the texts, {@code %s} stands for the prefix of the cache's properties. */
     public enum Reason {
@@ -32,8 +42,8 @@ public final class UnstoredLoads {
                         + " by JdbcTemplate, JPA, MyBatis or in a @Transactional method"),
         REPLICA("a replica or a former primary may have answered them. Route the method to the primary"),
         NESTED_CACHE(
-                "they called a method that both reads and changes another cache, and may have returned an old value."
-                        + " Move its @Cacheable to a method of its own");
+                "they used a hit of another cache, whose method may query the database. If it does, make that cache a database cache too."
+                        + " Otherwise move the method to a bean that does not depend on the DataSource");
 
         private final String text;
 
@@ -42,40 +52,81 @@ public final class UnstoredLoads {
         }
     }
 
-    private final String cache;
+    private record Outcome(Reason reason, @Nullable BeanMethod method) {}
+
     private final String propertyPrefix;
-    /** A ring of the latest outcomes; null for a load that was stored. */
-    private final @Nullable Reason[] outcomes = new Reason[WINDOW];
+    private final Map<String, RecentLoads> byCache = new ConcurrentHashMap<>();
 
-    private int next;
-    private boolean warned;
-
-    public UnstoredLoads(String cache, String propertyPrefix) {
-        this.cache = cache;
+    UnstoredLoads(String propertyPrefix) {
         this.propertyPrefix = propertyPrefix;
     }
 
-    /** @param reason null if the value was stored */
-    public synchronized void record(@Nullable Reason reason) {
-        outcomes[next] = reason;
-        next = (next + 1) % WINDOW;
-        String description = reason == null || warned ? null : describe();
-        if (description != null) {
-            warned = true;
-            log.warn("The cache {} gets few hits: {}", cache, description);
+    /**
+     * @param method null if the application uses the cache directly
+     * @param reason null if the value was stored
+     */
+    public void record(String cache, @Nullable BeanMethod method, @Nullable Reason reason) {
+        RecentLoads recent = reason == null || byCache.size() >= MAX_CACHES
+                ? byCache.get(cache)
+                : byCache.computeIfAbsent(cache, RecentLoads::new);
+        if (recent != null) {
+            recent.add(reason == null ? null : new Outcome(reason, method));
         }
     }
 
-    /** The most frequent reason and its remedy; null unless most recent loads were not stored. */
-    public synchronized @Nullable String describe() {
-        long unstored = Arrays.stream(outcomes).filter(Objects::nonNull).count();
-        if (unstored <= WINDOW / 2) {
-            return null;
+    /** The reason and its remedy, by the name of each cache that has not stored most of its recent loads. */
+    public Map<String, String> describe() {
+        Map<String, String> descriptions = new TreeMap<>();
+        byCache.forEach((cache, recent) -> recent.describe().ifPresent(text -> descriptions.put(cache, text)));
+        return descriptions;
+    }
+
+    private final class RecentLoads {
+
+        private final String cache;
+        /** A ring; null for a load that was stored. */
+        private final @Nullable Outcome[] outcomes = new Outcome[WINDOW];
+
+        private int next;
+        private boolean noted;
+        private boolean warned;
+
+        RecentLoads(String cache) {
+            this.cache = cache;
         }
-        Reason usual = Arrays.stream(Reason.values())
-                .max(Comparator.comparingLong(
-                        reason -> Arrays.stream(outcomes).filter(reason::equals).count()))
-                .orElseThrow();
-        return "most of its recent loads were not stored, since " + usual.text.formatted(propertyPrefix);
+
+        synchronized void add(@Nullable Outcome outcome) {
+            outcomes[next] = outcome;
+            next = (next + 1) % WINDOW;
+            if (outcome == null || warned) {
+                return;
+            }
+            if (!noted) {
+                noted = true;
+                log.info("The cache {} does not store some loads{}", cache, explain(outcome));
+            }
+            describe().ifPresent(text -> {
+                warned = true;
+                log.warn("The cache {} gets few hits: {}", cache, text);
+            });
+        }
+
+        synchronized Optional<String> describe() {
+            List<Outcome> unstored =
+                    Arrays.stream(outcomes).filter(Objects::nonNull).toList();
+            return unstored.stream()
+                    .filter(any -> unstored.size() > WINDOW / 2)
+                    .max(Comparator.comparingInt(outcome -> Collections.frequency(unstored, outcome)))
+                    .map(usual -> "most of its recent loads were not stored" + explain(usual));
+        }
+
+        private String explain(Outcome outcome) {
+            BeanMethod method = outcome.method();
+            String where = method == null
+                    ? ""
+                    : " (" + method.method().getDeclaringClass().getSimpleName() + "."
+                            + method.method().getName() + ")";
+            return where + ", since " + outcome.reason().text.formatted(propertyPrefix);
+        }
     }
 }

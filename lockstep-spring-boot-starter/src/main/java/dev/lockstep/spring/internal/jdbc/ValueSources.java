@@ -118,7 +118,7 @@ public final class ValueSources implements AutoCloseable {
         BeanWrapper pool = new BeanWrapperImpl(dataSource);
         if (pool.isReadableProperty(HIKARI_POOL_SIZE)
                 && Integer.valueOf(1).equals(pool.getPropertyValue(HIKARI_POOL_SIZE))) {
-            throw new IllegalStateException(group.levelSetting()
+            throw new IllegalStateException(group.mainSetting()
                     + " keeps one connection of the pool for itself, and the pool has only one. Expected at least two."
                     + " Raise spring.datasource.hikari.maximum-pool-size");
         }
@@ -130,7 +130,7 @@ public final class ValueSources implements AutoCloseable {
     }
 
     private static String missingDataSourceMessage(CacheGroup group, String[] beanNames) {
-        String property = group.levelSetting();
+        String property = group.mainSetting();
         String configuredName = group.settings.dataSource();
         if (beanNames.length == 0) {
             return property + " needs a database, and this application has no DataSource. Add one, such as by"

@@ -135,6 +135,10 @@ public final class CachedCall {
         }
     }
 
+    public boolean isFailing() {
+        return failing;
+    }
+
     /** Whether the call is ending with an exception after this eviction failed. */
     public boolean failsBecauseOf(Object eviction) {
         return failing && eviction.equals(failedEviction);

@@ -2,6 +2,7 @@ package dev.lockstep.spring.internal.load;
 
 import dev.lockstep.readthrough.Lookup;
 import dev.lockstep.readthrough.PrimaryCheck;
+import dev.lockstep.spring.internal.BeanMethod;
 import dev.lockstep.spring.internal.group.CacheGroup;
 import dev.lockstep.spring.internal.group.UnstoredLoads.Reason;
 import dev.lockstep.spring.internal.group.ValueSource;
@@ -9,9 +10,10 @@ import dev.lockstep.spring.internal.key.ResolvedKey;
 import dev.lockstep.spring.internal.orm.FirstLevelCaches;
 import java.sql.Connection;
 import java.util.Collections;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
@@ -38,6 +40,8 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 public final class PendingLoad {
 
     private static final Logger log = LoggerFactory.getLogger(PendingLoad.class);
+
+    private static final int MAX_NESTED_RESULTS = 10_000;
 
     final LoadTarget cache;
     final ResolvedKey key;
@@ -74,8 +78,11 @@ public final class PendingLoad {
     /** Whether the load has used a JPA entity from before the lookup; null if there were none. */
     private @Nullable BooleanSupplier usedOldEntity;
 
-    /** The keys of database caches that this load was made to miss. */
-    private final Set<List<Object>> bypassedKeys = new HashSet<>(0);
+    /** What nested cached calls have loaded since this load's lookup, which is therefore not too old for it. */
+    final Map<Object, @Nullable Object> nestedResults = new HashMap<>(0);
+
+    /** The method that loads; null if the application uses the cache directly. */
+    private final @Nullable BeanMethod method;
 
     /** Whether the method's last run has ended, and its connections are checked. */
     private boolean checked;
@@ -95,6 +102,7 @@ public final class PendingLoad {
             boolean requiresNew) {
         this.cache = cache;
         this.key = key;
+        method = call == null ? null : call.method();
         this.lookup = lookup;
         this.source = source;
         boundAtLookup = source.boundConnection();
@@ -132,24 +140,15 @@ public final class PendingLoad {
     /** Whether each query of the cache's database increments {@link #queryCount}. */
     boolean seesAllQueries() {
         return source.supportsServerCheck()
-                && !cache.group().settings.strict()
                 && !usedUnwatched
                 && unwatchedConnections.isEmpty()
                 && (requiresNew || !hadBoundConnection);
     }
 
-    /** Returns whether this load must not use a value of this cache, which may be older than the load's own lookup. */
-    public boolean bypasses(CacheGroup inner, ResolvedKey innerKey) {
-        boolean sameDatabase = inner.source() == source;
-        if (sameDatabase) {
-            bypassedKeys.add(List.of(innerKey.namespace(), innerKey.text()));
+    void rememberNested(Object key, @Nullable Object result) {
+        if (nestedResults.size() < MAX_NESTED_RESULTS || nestedResults.containsKey(key)) {
+            nestedResults.put(key, result);
         }
-        return sameDatabase;
-    }
-
-    /** Returns whether a put of this key follows a miss that {@link #bypasses} has caused. */
-    public boolean takeBypassed(ResolvedKey innerKey) {
-        return bypassedKeys.remove(List.of(innerKey.namespace(), innerKey.text()));
     }
 
     boolean isFor(CacheGroup other, ResolvedKey otherKey) {
@@ -304,6 +303,7 @@ public final class PendingLoad {
     /** Forgets a run whose answer is not used. */
     void restart() {
         connections.restart();
+        nestedResults.clear();
         checked = false;
         connectionsToCheck.clear();
         enlistedConnections.clear();
@@ -407,7 +407,7 @@ public final class PendingLoad {
                 cache.resolver().springFormat().encode(value); // a serializer may load lazy associations
                 checkOldEntities();
             }
-            cache.group().unstoredLoads.record(rejection);
+            cache.group().unstoredLoads.record(cache.name(), method, rejection);
             if (rejection == null) {
                 lookup.fill(value, cache.expiryOf(key, value, synchronizedLoad));
             }
