@@ -1,8 +1,10 @@
 package dev.lockstep.spring.database;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -18,6 +20,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.cache.Cache;
 import org.springframework.cache.annotation.CacheEvict;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.jdbc.CannotGetJdbcConnectionException;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -94,6 +97,20 @@ class EvictionsAfterCommitIT {
 
             assertThat(afterCommit).hasValue(11);
             assertThat(cache.get(2)).isNull();
+        }
+    }
+
+    @Test
+    void aMethodThatGetsNoConnectionEvictsNothing() {
+        try (ConfigurableApplicationContext shop = startSoonEqual()) {
+            Shop.Prices prices = shop.getBean(Shop.Prices.class);
+            Shop.fill(Shop.cache(shop, "prices"), 1, () -> prices.of(1));
+            shop.getBean(HikariDataSource.class).close();
+
+            assertThatThrownBy(() -> prices.changeWithoutTransaction(1, 11))
+                    .isInstanceOf(CannotGetJdbcConnectionException.class);
+
+            assertThat(prices.of(1)).isEqualTo(10);
         }
     }
 

@@ -257,7 +257,9 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
             result = invocation.proceed();
         } catch (Throwable e) {
             CachedCall.markFailing();
-            if (((ProxyMethodInvocation) invocation).getUserAttribute(ENTERED_ATTRIBUTE) == null) {
+            // In an outage of the database, an eviction would take away the only values that can still be read.
+            if (((ProxyMethodInvocation) invocation).getUserAttribute(ENTERED_ATTRIBUTE) == null
+                    || CachedCall.neverReachedDatabase()) {
                 throw e;
             }
             // Evict, unless the method's own transaction has already ended with a rollback. That can happen for caches

@@ -7,6 +7,7 @@ import dev.lockstep.spring.internal.reflect.PrivateField;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
@@ -98,7 +99,14 @@ public final class DataSourceWatcher implements BeanPostProcessor {
             // another pool was used.
             chain = source.routes.contains(pool) ? () -> source.acquire(next) : () -> source.acquireUnrelated(next);
         }
-        return chain.get();
+        try {
+            Connection connection = chain.get();
+            CachedCall.onConnectionRequested(true);
+            return connection;
+        } catch (SQLException e) {
+            CachedCall.onConnectionRequested(sources.stream().anyMatch(JdbcSource::holdsConnection));
+            throw e;
+        }
     }
 
     @Override

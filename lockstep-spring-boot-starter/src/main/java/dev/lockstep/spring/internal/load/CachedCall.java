@@ -46,6 +46,8 @@ public final class CachedCall {
     /** When no process can return the values that this call has evicted; null if there is nothing to wait for. */
     private @Nullable Long evictedAtNanos;
 
+    private boolean hadConnection;
+    private boolean lackedConnection;
     private boolean failing;
     private boolean inMethodBody;
     private boolean hasRun;
@@ -285,6 +287,20 @@ public final class CachedCall {
             call.rolledBack |= !commits;
         }
         forEachLoad(commits ? PendingLoad::onCommit : PendingLoad::onRollback);
+    }
+
+    /** Records a request for a connection. A thread that holds one already counts as served. */
+    public static void onConnectionRequested(boolean served) {
+        for (CachedCall call = CURRENT.get(); call != null; call = call.outer) {
+            call.hadConnection |= served;
+            call.lackedConnection |= !served;
+        }
+    }
+
+    /** Whether the current call has asked for a connection and never had one, so that it has changed no row. */
+    public static boolean neverReachedDatabase() {
+        CachedCall call = CURRENT.get();
+        return call != null && call.lackedConnection && !call.hadConnection;
     }
 
     /** Whether transactions have ended within the current call, and none of them by a commit. */
