@@ -71,6 +71,7 @@ final class OutageTracker implements AutoCloseable {
     private final PendingClears pendingClears;
 
     private final AtomicBoolean unconfirmedLogged = new AtomicBoolean();
+    private final AtomicBoolean outOfMemoryLogged = new AtomicBoolean();
     private volatile boolean closed;
 
     /**
@@ -252,6 +253,10 @@ final class OutageTracker implements AutoCloseable {
 
     private void onWriteFailed(CacheScope scope, byte[] key, RuntimeException failure) {
         throwUnlessTolerated(failure);
+        if (isOutOfMemory(failure) && !outOfMemoryLogged.getAndSet(true)) {
+            log.warn(
+                    "Caches store nothing while Redis is full. Raise maxmemory, or set a maxmemory-policy that evicts");
+        }
         Outage outage;
         do {
             // A primary that only refuses writes goes on serving the keys that are not dirty.
@@ -398,7 +403,12 @@ final class OutageTracker implements AutoCloseable {
     }
 
     private static boolean isTemporary(Throwable failure) {
-        return isOutage(failure) || isRefusal(failure);
+        return isOutage(failure) || isRefusal(failure) || isOutOfMemory(failure);
+    }
+
+    /** No refusal of all writes: deletions still succeed, and free memory. */
+    private static boolean isOutOfMemory(Throwable failure) {
+        return reasonOf(failure).startsWith("OOM ");
     }
 
     /** Whether the primary refuses all writes, as it does after a failover until {@code min-replicas-to-write} have connected. */

@@ -70,6 +70,23 @@ class CacheFaultsIT {
     }
 
     @Test
+    void aFullRedisFailsNoCallAndKeepsNoOldValue() {
+        try (LocalDeployment server = LocalRedis.standalone().start()) {
+            CachesIT.shop(server).run(application -> {
+                Products products = application.getBean(Products.class);
+                products.change("apple", "old");
+                server.primary().command("CONFIG", "SET", "maxmemory", "1");
+
+                products.change("apple", "new");
+
+                assertThat(products.price("apple")).isEqualTo("new");
+                assertThat(products.priceOnce("apple")).isEqualTo("new");
+                await().until(() -> server.primary().command("GET", "prices::apple") == null);
+            });
+        }
+    }
+
+    @Test
     void valuesAreLoadedWhileRedisIsAwayAndNothingOldIsSeenAfterwards(CapturedOutput output) {
         try (LocalDeployment server = LocalRedis.standalone().start()) {
             CachesIT.shop(

@@ -401,7 +401,7 @@ class JpaCacheIT {
     @Test
     void aListenerThatOnlyTheCommitCallsEvictsInTime() {
         try (ConfigurableApplicationContext other = pod();
-                LogLines log = new LogLines(TransactionChanges.class.getName())) {
+                LogLines log = new LogLines("dev.lockstep.spring")) {
             Listener.changed = product -> Shop.cache(other, "jpa").evict(product.id);
             for (int price = 1; price <= 2; price++) { // the second transaction is flushed first
                 Shop.fill(Shop.cache(shop, "jpa"), id, () -> products.price(id));
