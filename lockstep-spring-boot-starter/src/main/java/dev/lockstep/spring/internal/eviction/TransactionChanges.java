@@ -37,8 +37,8 @@ public final class TransactionChanges implements TransactionSynchronization {
     private final Map<CacheGroup, List<Eviction>> evictionsByGroup = new LinkedHashMap<>();
     /** The evictions that Spring's own cache would have made whatever becomes of the transaction. */
     private final Map<CacheGroup, List<Eviction>> rollbackEvictions = new LinkedHashMap<>();
-    /** The databases whose evictions were all handled before the commit. */
-    private final Set<ValueSource> preparedSources = new HashSet<>();
+    /** The databases with never-older evictions that no lock of the transaction protects so far. */
+    private final Set<ValueSource> unpreparedSources = new HashSet<>();
 
     private @Nullable RuntimeException commitFailure;
 
@@ -72,22 +72,26 @@ public final class TransactionChanges implements TransactionSynchronization {
     public void add(Eviction eviction) {
         CacheGroup group = eviction.group();
         ValueSource source = group.source();
-        boolean wasPrepared = preparedSources.remove(source) || !changesBySource.containsKey(source);
         eviction.addTo(changesBySource.computeIfAbsent(source, any -> new Changes()), group.readThrough());
         evictionsByGroup.computeIfAbsent(group, any -> new ArrayList<>()).add(eviction);
         if (eviction.plainEviction() != null) {
             plainEvictions.add(eviction.plainPart());
         }
-        // JPA flushes within its commit, and an entity listener may evict then.
-        if (onEvictionInCommit != null) {
-            onEvictionInCommit.run();
-            try {
-                if (source.beforeCommit(eviction.toChanges()) && wasPrepared) {
-                    preparedSources.add(source);
-                }
-            } catch (SQLException e) {
-                throw CommitHook.notPrepared(e);
-            }
+        if (!group.isSoonEqual() && !tryPrepareInCommit(eviction)) {
+            unpreparedSources.add(source);
+        }
+    }
+
+    /** JPA flushes within its commit, after {@link #beforeCommit}, and an entity listener may evict then. */
+    private boolean tryPrepareInCommit(Eviction eviction) {
+        if (onEvictionInCommit == null) {
+            return false;
+        }
+        onEvictionInCommit.run();
+        try {
+            return eviction.group().source().beforeCommit(eviction.toChanges());
+        } catch (SQLException e) {
+            throw CommitHook.notPrepared(e);
         }
     }
 
@@ -119,7 +123,7 @@ public final class TransactionChanges implements TransactionSynchronization {
         }
         for (Map.Entry<ValueSource, Changes> entry : changesBySource.entrySet()) {
             if (entry.getKey().beforeCommit(entry.getValue())) {
-                preparedSources.add(entry.getKey());
+                unpreparedSources.remove(entry.getKey());
             }
         }
         onEvictionInCommit = onLaterEviction;
@@ -152,14 +156,14 @@ public final class TransactionChanges implements TransactionSynchronization {
         plainEvictions.clear();
         evictionsByGroup.clear();
         rollbackEvictions.clear();
-        preparedSources.clear();
+        unpreparedSources.clear();
     }
 
     private void evictAfterCommit(boolean isCertain) {
         long waitNanos = 0;
         for (Map.Entry<ValueSource, Changes> entry : changesBySource.entrySet()) {
             try {
-                if (!preparedSources.contains(entry.getKey())) {
+                if (unpreparedSources.contains(entry.getKey())) {
                     waitNanos = Math.max(
                             waitNanos, entry.getValue().invalidateCommitted().toNanos());
                 }
@@ -173,7 +177,7 @@ public final class TransactionChanges implements TransactionSynchronization {
         evictionsByGroup.forEach((group, evictions) -> {
             if (group.isSoonEqual()) {
                 group.retrier.evict(evictions);
-            } else if (isCertain && !preparedSources.contains(group.source()) && group.shouldLog("late eviction")) {
+            } else if (isCertain && unpreparedSources.contains(group.source()) && group.shouldLog("late eviction")) {
                 log.warn(
                         "The cache {} was changed outside of a transaction of its database, so it evicts only after the commit. If the"
                                 + " process dies in between, the old value stays until it expires. If the rows are in another DataSource, set {}.data-source",
