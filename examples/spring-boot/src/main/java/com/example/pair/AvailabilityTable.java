@@ -17,7 +17,7 @@ record AvailabilityTable(String scenario, Fault fault, List<Response> responses)
     /** The evictions of an outage's first seconds wait to learn of it. Spring's own cache does not wait for Redis at all. */
     private static final int EVICTION_TOLERANCE_SECONDS = 4;
 
-    /** The pool tries to reconnect this seldom. A database cache is empty after a restart, so its reads wait for that, too. */
+    /** A pool tries to reconnect this seldom, and the applications' pools are not in phase. */
     private static final int RECONNECT_TOLERANCE_SECONDS = 5;
 
     /** The kinds of which Lockstep with the guide's settings has more than Lettuce. One second's requests count as scatter. */
@@ -29,7 +29,7 @@ record AvailabilityTable(String scenario, Fault fault, List<Response> responses)
     }
 
     private int tolerance(RequestKind kind) {
-        if (fault == Fault.DATABASE_DOWN && (kind == RequestKind.QUERY || kind == RequestKind.DATABASE_CACHEABLE)) {
+        if (fault == Fault.DATABASE_DOWN && kind == RequestKind.QUERY) {
             return kind.perSecond * RECONNECT_TOLERANCE_SECONDS;
         }
         return kind.perSecond * (kind.isEviction() ? EVICTION_TOLERANCE_SECONDS : 1);

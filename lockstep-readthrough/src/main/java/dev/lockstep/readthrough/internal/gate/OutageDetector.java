@@ -32,8 +32,15 @@ public final class OutageDetector implements AutoCloseable {
 
     private static final long TICK_MILLIS = 50;
 
-    /** @param deadlineNanos from when on a missing result counts as unreachable */
-    private record Probe(long startNanos, long deadlineNanos, CompletableFuture<Boolean> reachable) {}
+    /** How long a pool may need to reconnect once the database is back. HikariCP tries every 5 s. */
+    private static final long RECOVERY_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+    /**
+     * @param deadlineNanos from when on a missing result counts as unreachable
+     * @param recoveryEndNanos until when an outage that an earlier probe has found goes on, even if this one succeeds
+     */
+    private record Probe(
+            long startNanos, long deadlineNanos, long recoveryEndNanos, CompletableFuture<Boolean> reachable) {}
 
     private final GateSnapshots snapshots;
     private final BooleanSupplier isReachable;
@@ -64,6 +71,9 @@ public final class OutageDetector implements AutoCloseable {
             return null;
         }
         Probe probe = probeSince(last);
+        if (nowNanos - probe.recoveryEndNanos < 0) {
+            return last;
+        }
         try {
             return probe.reachable.get(probe.deadlineNanos - nowNanos, TimeUnit.NANOSECONDS) ? null : last;
         } catch (TimeoutException e) {
@@ -91,12 +101,14 @@ public final class OutageDetector implements AutoCloseable {
         if (previous != null && (!previous.reachable.isDone() || nowNanos - previous.startNanos < PATIENCE_NANOS)) {
             return previous;
         }
-        // An outage lasts until a probe succeeds, so only its first probe keeps readers waiting.
+        // An outage lasts at least until a probe succeeds, so only its first probe keeps readers waiting.
         boolean wasUnreachable =
                 previous != null && !previous.reachable.exceptionally(e -> true).join();
+        long recoveryEndNanos = previous == null ? last.queriedAtNanos() : previous.recoveryEndNanos;
         Probe probe = new Probe(
                 nowNanos,
                 wasUnreachable ? nowNanos : nowNanos + PATIENCE_NANOS,
+                wasUnreachable ? nowNanos + RECOVERY_NANOS : recoveryEndNanos,
                 CompletableFuture.supplyAsync(
                         isReachable::getAsBoolean,
                         task -> daemon(task, "lockstep-outage-probe").start()));
