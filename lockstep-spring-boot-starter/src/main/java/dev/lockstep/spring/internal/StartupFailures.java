@@ -1,6 +1,7 @@
 package dev.lockstep.spring.internal;
 
 import org.springframework.core.env.Environment;
+import org.springframework.util.StringUtils;
 
 /** Builds the exceptions that fail an application's start. Each names the way out for a context that needs no Lockstep, such as a test's. */
 public final class StartupFailures {
@@ -13,9 +14,15 @@ public final class StartupFailures {
         return new IllegalStateException(withAdvice(message));
     }
 
-    /** On a line of its own, since a message may end with SQL to paste. */
+    /** A message of several lines may end with SQL to paste, so the advice then gets its own line. */
     public static String withAdvice(String message) {
-        return message.contains("lockstep.enabled=false") ? message : message.stripTrailing() + "\n" + ADVICE;
+        String text = message.stripTrailing();
+        if (text.contains("lockstep.enabled=false")) {
+            return message;
+        }
+        return text.contains("\n")
+                ? text + "\n" + ADVICE
+                : StringUtils.trimTrailingCharacter(text, '.') + ". " + ADVICE;
     }
 
     /** Whether the application has asked for no caches at all, as Spring Boot's test slices do. */

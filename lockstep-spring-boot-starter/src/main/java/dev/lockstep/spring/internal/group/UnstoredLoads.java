@@ -31,7 +31,8 @@ public final class UnstoredLoads {
     public enum Reason {
         TRANSACTION(
                 "they ran in a transaction that may have written, had an older snapshot, was READ UNCOMMITTED, or rolled back."
-                        + " Call the method before the transaction begins, or add @Transactional(propagation = REQUIRES_NEW) to it"),
+                        + " Call the method before the transaction begins. @Transactional(propagation = REQUIRES_NEW) on it works too,"
+                        + " but deadlocks the pool unless that has two more connections than there are such transactions at a time"),
         OLD_ENTITY(
                 "they may have used a JPA entity that the request or transaction had loaded before. Pass IDs instead of entities,"
                         + " and select the values that the method returns, as in \"select p.price from Product p\" or by a DTO projection"),
