@@ -19,12 +19,13 @@ final class InvalidationGapProbe {
 
     /**
      * Writes the timestamp ARGV[2] to KEYS[1] only if the replication ID is ARGV[1], so the last timestamp that survived a failover is kept
-     * even if a reply gets lost. Returns the replication ID and the stored timestamp.
+     * even if a reply gets lost. Returns the replication ID, the stored timestamp, and the ID from before a promotion, if there was one.
      */
     private static final String HEARTBEAT_SCRIPT = """
-            local history = string.match(redis.call('INFO', 'replication'), 'master_replid:(%x+)')
+            local info = redis.call('INFO', 'replication')
+            local history = string.match(info, 'master_replid:(%x+)')
             if history == ARGV[1] then redis.call('SET', KEYS[1], ARGV[2]) end
-            return {history, redis.call('GET', KEYS[1]) or ''}
+            return {history, redis.call('GET', KEYS[1]) or '', string.match(info, 'master_replid2:0*(%x*)')}
             """;
 
     private final RedisCommands<String, String> redis;
@@ -34,6 +35,8 @@ final class InvalidationGapProbe {
     private String replicationId = "";
     /** When the last heartbeat that got a reply was sent. */
     private long lastSentNanos;
+    /** Whether the current primary lacked the key when this probe reached it. */
+    private boolean keyWasMissing;
 
     /** @param key a key that only this probe uses, in a slot that does not move */
     InvalidationGapProbe(RedisCommands<String, String> redis, String key, LongSupplier nanoClock) {
@@ -57,13 +60,22 @@ final class InvalidationGapProbe {
             return false;
         }
         if (!replicationId.isEmpty() && !replicationId.equals(reply.get(0))) {
-            // A primary without the key has come back empty, so it has no older values either.
             gaps.add(new InvalidationGap(
-                    reply.get(1).isEmpty() ? lastSentNanos : Long.parseLong(reply.get(1)), nanoClock.getAsLong()));
+                    gapStartNanos(reply.get(1), !reply.get(2).isEmpty()), nanoClock.getAsLong()));
+            keyWasMissing = reply.get(1).isEmpty();
         }
         replicationId = reply.get(0);
         lastSentNanos = nowNanos;
         return true;
+    }
+
+    private long gapStartNanos(String timestamp, boolean wasPromoted) {
+        if (!timestamp.isEmpty()) {
+            return Long.parseLong(timestamp);
+        }
+        // A promoted replica without the key has got nothing that this process sent to the previous primary. Any other
+        // primary without it has come back empty, so it has no older values either.
+        return wasPromoted && keyWasMissing ? gaps.get(gaps.size() - 1).fromNanos() : lastSentNanos;
     }
 
     synchronized List<InvalidationGap> gaps() {
