@@ -17,7 +17,7 @@ import org.springframework.jdbc.core.JdbcTemplate;
 
 /** The cache properties of production stay in place while an application's tests change the database or turn caching off. */
 @Tag("long")
-class TestProfilesIT {
+class ApplicationTestsIT {
 
     @AutoClose
     private final LocalDeployment redis = LocalRedis.standalone().start();
