@@ -99,7 +99,7 @@ class ArchitectureTest {
     private static final String DRILLS = "The drills do not name each other: `client`, `copy`, `database`.";
     private static final DescribedPredicate<JavaClass> DRILL_WORDS = wordsOf("dev.lockstep.drill");
     private static final String READTHROUGH_LAYERS = "Likewise `dev.lockstep.readthrough.internal`:"
-            + " `assembly`, `read`, `follow`, `write`, `gate`, `redis`, `primary`, `jdbc`, `support`, `log`, `protocol`, `format`.";
+            + " `assembly`, `read`, `follow`, `write`, `gate`, `redis`, `primary`, `jdbc`, `support`, `log`, `sql`, `protocol`, `format`.";
     private static final String STARTER_LAYERS =
             "Each package of `dev.lockstep.spring.internal` uses only itself and those named after it:"
                     + " `aop`, `database`, `jdbc`, `eviction`, `load`, `group`, `orm`, `key`, `follow`, `report`, `config`, `session`, `connection`, `reflect`."

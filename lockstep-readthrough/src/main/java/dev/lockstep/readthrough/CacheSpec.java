@@ -7,6 +7,7 @@ import dev.lockstep.readthrough.internal.support.CacheConfig;
 import dev.lockstep.readthrough.internal.support.CacheConfig.FollowSpec;
 import dev.lockstep.readthrough.internal.support.CacheConfig.NearSpec;
 import java.time.Duration;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -226,7 +227,8 @@ public final class CacheSpec<V> {
      * if no process can read the log. The cache must be {@link Agreement#NEVER_OLDER}, and changes that writers do report keep that
      * guarantee.
      *
-     * @param rules every table that the loader reads, such as {@code offer(product_id), currency(*)}. With a column, its old and new values
+     * @param rules {@code auto} to follow whatever each load reads, among the {@linkplain CachedDatabase#followTables followed tables}.
+     *     Otherwise every table that the loader reads, such as {@code offer(product_id), currency(*)}. With a column, its old and new values
      *     are the changed keys. With {@code *}, any change clears the cache. {@code stock(shop_id, sku)} names keys that are lists or
      *     records, and {@code product('sku:' + sku)} keys with fixed text. Any change of a table evicts the keys that fit none of its rules
      * @param bound the maximum staleness, from a second to an hour
@@ -239,7 +241,13 @@ public final class CacheSpec<V> {
                     "The bound of a followed cache is " + bound.toMillis() + " ms; expected from 1 s to 1 h");
         }
         return new CacheSpec<>(
-                codec, agreement, times, near, bypass, replicas, new FollowSpec(Rule.parse(rules), bound));
+                codec,
+                agreement,
+                times,
+                near,
+                bypass,
+                replicas,
+                new FollowSpec(rules.strip().equalsIgnoreCase("auto") ? List.of() : Rule.parse(rules), bound));
     }
 
     private CacheSpec<V> with(Times other) {
@@ -257,8 +265,9 @@ public final class CacheSpec<V> {
     /** Checks the settings that depend on each other. */
     void validate() {
         if (followSpec != null && agreement != Agreement.NEVER_OLDER) {
-            throw new IllegalArgumentException("A cache that follows " + followSpec.rules() + " is " + agreement.id()
-                    + ". Expected never-older, since only that notices a deletion which a failover has lost");
+            throw new IllegalArgumentException(
+                    "A cache that follows " + followSpec.describeRules() + " is " + agreement.id()
+                            + ". Expected never-older, since only that notices a deletion which a failover has lost");
         }
         if (times.refreshAhead.compareTo(times.expiry.multipliedBy(9).dividedBy(10)) >= 0) {
             throw new IllegalArgumentException("refreshAhead is " + times.refreshAhead + ", and expiry " + times.expiry
@@ -292,7 +301,9 @@ public final class CacheSpec<V> {
         return "CacheSpec[" + agreement.id() + ", expiry " + times.expiry + ", absence " + times.absence
                 + ", longest load " + times.maxLoad + ", waits for others " + times.maxWait
                 + (times.refreshAhead.toMillis() == 0 ? "" : ", refreshes " + times.refreshAhead + " ahead")
-                + (followSpec == null ? "" : ", follows " + followSpec.rules() + " within " + followSpec.bound())
+                + (followSpec == null
+                        ? ""
+                        : ", follows " + followSpec.describeRules() + " within " + followSpec.bound())
                 + (times.staleIfError.isZero() ? "" : ", stale if error " + times.staleIfError)
                 + (bypass ? "" : ", no bypass")
                 + (replicas == null ? "" : replicas ? ", replicas" : ", no replicas")

@@ -131,6 +131,21 @@ public final class CachedDatabase implements AutoCloseable {
     }
 
     /**
+     * Chooses the tables on which caches with {@code follow("auto")} may depend. By default these are the tables of the publication
+     * {@code lockstep} on PostgreSQL, and those of the default schema on MySQL and MariaDB. A value that has read another table lives at
+     * most the bound.
+     *
+     * @param tables such as {@code product, sys_*, tenant_*.offer, dict(code)}. Rows are told apart by the primary key, the first column of
+     *     each index, and the columns that are named here
+     * @throws IllegalArgumentException if the text cannot be parsed
+     * @throws IllegalStateException if such a cache already exists with other tables
+     */
+    public CachedDatabase followTables(String tables) {
+        cacheFactory.changeLogSettings().selectTables(tables);
+        return this;
+    }
+
+    /**
      * Limits the WAL that this process's replication slot may retain on PostgreSQL; 1 GB by default. Above the limit, the process drops the
      * slot, logs why, and creates another. Until the new slot is ready, caches that follow the change log keep values only for their
      * staleness bound.

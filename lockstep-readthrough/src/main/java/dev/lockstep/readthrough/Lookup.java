@@ -3,6 +3,8 @@ package dev.lockstep.readthrough;
 import dev.lockstep.readthrough.internal.format.Payload;
 import dev.lockstep.readthrough.internal.read.LookupResult;
 import dev.lockstep.readthrough.internal.read.LookupResult.Claim;
+import dev.lockstep.readthrough.internal.sql.StatementLog;
+import java.sql.Connection;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -54,6 +56,38 @@ public final class Lookup<V> implements AutoCloseable {
     public boolean mayFill() {
         Claim currentClaim = claim;
         return currentClaim != null && currentClaim.isHeld();
+    }
+
+    /** Whether the cache has {@code follow("auto")}, and would keep a value that is loaded now. The load should then {@link #observe}. */
+    public boolean isVerified() {
+        return statements() != null;
+    }
+
+    /**
+     * Returns a view of the connection for the load. With {@code follow("auto")}, the value then follows what its statements read. Without
+     * any observed statement, it lives at most the bound. For other caches this returns the connection itself.
+     */
+    public Connection observe(Connection connection) {
+        StatementLog statements = statements();
+        return statements == null ? connection : statements.observe(connection);
+    }
+
+    /**
+     * Declares that the load has read more than was {@linkplain #observe observed}. With {@code follow("auto")}, the value then lives at
+     * most the bound.
+     *
+     * @param reason for the warning and the plan; completes the sentence "A load …"
+     */
+    public void markUnobserved(String reason) {
+        StatementLog statements = statements();
+        if (statements != null) {
+            statements.markIncomplete(reason);
+        }
+    }
+
+    private @Nullable StatementLog statements() {
+        Claim currentClaim = claim;
+        return currentClaim == null ? null : currentClaim.statements();
     }
 
     /**

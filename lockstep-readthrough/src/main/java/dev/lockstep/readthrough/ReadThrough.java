@@ -4,6 +4,7 @@ import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.View;
 import dev.lockstep.readthrough.internal.assembly.CacheComponents;
 import dev.lockstep.readthrough.internal.follow.FollowedCache;
+import dev.lockstep.readthrough.internal.follow.Plans;
 import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
 import dev.lockstep.readthrough.internal.read.LoadExecutor;
 import dev.lockstep.readthrough.internal.read.LookupResult;
@@ -69,6 +70,16 @@ public final class ReadThrough<K, V> {
 
     private final @Nullable FollowedCache followed;
 
+    /** Null unless the cache has {@code follow("auto")}. */
+    private final @Nullable Plans plans;
+
+    /** The method whose results this view has. */
+    private record Call(String method, List<?> arguments) {
+        static final Call UNKNOWN = new Call("", List.of());
+    }
+
+    private final Call call;
+
     /** Null if any rule may apply. */
     private final @Nullable KeyOrigin<K> keyOrigin;
 
@@ -102,6 +113,8 @@ public final class ReadThrough<K, V> {
         changeCount = new LongAdder();
         namespacePolicy = components.namespacePolicy();
         followed = components.followed();
+        plans = components.plans();
+        call = Call.UNKNOWN;
         keyOrigin = null;
         readsDefaultSchema = false;
         keyspace = components.keyspace();
@@ -117,8 +130,14 @@ public final class ReadThrough<K, V> {
     }
 
     private ReadThrough(
-            ReadThrough<K, V> root, Keyspace keyspace, @Nullable KeyOrigin<K> keyOrigin, boolean readsDefaultSchema) {
+            ReadThrough<K, V> root,
+            Keyspace keyspace,
+            @Nullable KeyOrigin<K> keyOrigin,
+            boolean readsDefaultSchema,
+            Call call) {
         this.root = root;
+        this.call = call;
+        plans = root.plans;
         this.readsDefaultSchema = readsDefaultSchema;
         this.keyOrigin = keyOrigin;
         followed = root.followed;
@@ -149,12 +168,14 @@ public final class ReadThrough<K, V> {
                             + " Create it without one, and use lookUp(key)");
         }
         Keyspace other = root.keyspace.forNamespace(namespace, namespacePolicy);
-        return other == root.keyspace && keyOrigin == null ? root : new ReadThrough<>(root, other, keyOrigin, false);
+        return other == root.keyspace && keyOrigin == null && call == Call.UNKNOWN
+                ? root
+                : new ReadThrough<>(root, other, keyOrigin, false, call);
     }
 
     /** As {@link #in(Namespace)}, for a namespace whose values have another format than the cache's {@link CacheSpec} says. */
     public ReadThrough<K, V> in(Namespace namespace, ValueCodec<V> codec) {
-        return new ReadThrough<>(root, in(namespace).keyspace.withCodec(codec), keyOrigin, false);
+        return new ReadThrough<>(root, in(namespace).keyspace.withCodec(codec), keyOrigin, false, call);
     }
 
     /**
@@ -173,7 +194,7 @@ public final class ReadThrough<K, V> {
      */
     public ReadThrough<K, V> followedBy(List<FollowRule> rules, String prefix, Function<? super K, ?> columnValues) {
         return new ReadThrough<>(
-                root, keyspace, new KeyOrigin<>(List.copyOf(rules), prefix, columnValues), readsDefaultSchema);
+                root, keyspace, new KeyOrigin<>(List.copyOf(rules), prefix, columnValues), readsDefaultSchema, call);
     }
 
     /**
@@ -182,16 +203,38 @@ public final class ReadThrough<K, V> {
      * the same names, and keeps its values only for the bound.
      */
     public ReadThrough<K, V> fromDefaultSchema() {
-        return new ReadThrough<>(root, keyspace, keyOrigin, true);
+        return new ReadThrough<>(root, keyspace, keyOrigin, true, call);
+    }
+
+    /**
+     * Returns a view for one call of a method. A cache with {@code follow("auto")} learns for each method which arguments name rows, so that
+     * a change of other rows leaves the value in place. Without this view, it looks for them in the key.
+     *
+     * @param method a name for messages and {@link #plans}
+     * @param arguments may contain null
+     */
+    public ReadThrough<K, V> calledBy(String method, List<?> arguments) {
+        return new ReadThrough<>(root, keyspace, keyOrigin, readsDefaultSchema, new Call(method, arguments));
+    }
+
+    /**
+     * What the values of a cache with {@code follow("auto")} depend on, as far as this process has seen, by {@linkplain #calledBy method}.
+     * The texts are for people, such as {@code follows category, product(id=#0)}. The empty name stands for calls without a method.
+     */
+    public Map<String, String> plans() {
+        return plans == null ? Map.of() : plans.describe();
     }
 
     private Keyspace keyspaceOf(K key) {
+        if (plans != null) {
+            return plans.keyspaceFor(keyspace, call.method, call.arguments, key);
+        }
         if (followed == null) {
             return keyspace;
         }
         return keyOrigin == null
-                ? followed.tokens().keyspaceFor(keyspace, key, keyspace.namespace(), key, null, readsDefaultSchema)
-                : followed.tokens()
+                ? followed.ruleTokens().keyspaceFor(keyspace, key, keyspace.namespace(), key, null, readsDefaultSchema)
+                : followed.ruleTokens()
                         .keyspaceFor(
                                 keyspace,
                                 key,

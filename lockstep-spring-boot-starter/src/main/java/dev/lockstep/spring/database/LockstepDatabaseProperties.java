@@ -78,10 +78,10 @@ public record LockstepDatabaseProperties(
      *
      * @param database How far it agrees with the database that its values come from. If not set, it knows of none.
      * @param dataSource Name of the DataSource bean that its values come from. If not set, the only or the primary one.
-     * @param rollout Whether processes may still run in which the cache is on "prepare".
+     * @param rollout Whether processes may still run in which the cache is on "prepare", or is Spring's own. True by default with follow=auto.
      * @param replicas Whether a never-older cache returns a replica's answer if no primary can be had, instead of throwing.
-     * @param follow The tables whose changes it learns from the database's log, such as product(id) or currency(*). Implies never-older.
-     * @param keyLayout Where its values are in Redis. Change it only while all processes evict both layouts.
+     * @param follow Evicts by the database's log: auto for whatever each method reads, or rules such as product(id). Implies never-older.
+     * @param keyLayout Where its values are in Redis: shared by default, and separate with follow=auto. Change it only while all processes evict both layouts.
      * @param layoutRollout Whether it evicts both key layouts, as it also does on "prepare" and with rollout=true.
      * @param fillOnPut Whether Cache.put stores a value that its thread has loaded after a miss of Cache.get, instead of evicting.
      * @param strict Whether a value is cached only if Lockstep saw its load, in the DataSource's default schema.
@@ -90,19 +90,53 @@ public record LockstepDatabaseProperties(
     public record Named(
             @Nullable Level database,
             @Nullable String dataSource,
-            @DefaultValue("false") boolean rollout,
-            @DefaultValue("false") boolean replicas,
-            @DefaultValue List<String> follow,
-            @DefaultValue("shared") KeyLayout keyLayout,
-            @DefaultValue("false") boolean layoutRollout,
-            @DefaultValue("off") FillOnPut fillOnPut,
-            @DefaultValue("false") boolean strict,
+            boolean rollout,
+            boolean replicas,
+            List<String> follow,
+            KeyLayout keyLayout,
+            boolean layoutRollout,
+            FillOnPut fillOnPut,
+            boolean strict,
             @Nullable Duration staleIfError) {
 
-        @ConstructorBinding
         public Named {
             follow = List.copyOf(follow);
             database = database == null && !follow.isEmpty() ? Level.NEVER_OLDER : database;
+        }
+
+        /** With null for the settings whose default depends on {@code follow}. */
+        @ConstructorBinding
+        public Named(
+                @Nullable Level database,
+                @Nullable String dataSource,
+                @Nullable Boolean rollout,
+                @DefaultValue("false") boolean replicas,
+                @DefaultValue List<String> follow,
+                @Nullable KeyLayout keyLayout,
+                @DefaultValue("false") boolean layoutRollout,
+                @DefaultValue("off") FillOnPut fillOnPut,
+                @DefaultValue("false") boolean strict,
+                @Nullable Duration staleIfError) {
+            this(
+                    database,
+                    dataSource,
+                    rollout == null ? isAuto(follow) : rollout.booleanValue(),
+                    replicas,
+                    follow,
+                    keyLayout != null ? keyLayout : isAuto(follow) ? KeyLayout.SEPARATE : KeyLayout.SHARED,
+                    layoutRollout,
+                    fillOnPut,
+                    strict,
+                    staleIfError);
+        }
+
+        private static boolean isAuto(List<String> follow) {
+            return follow.size() == 1 && follow.get(0).strip().equalsIgnoreCase("auto");
+        }
+
+        /** Whether the cache follows whatever its methods read. */
+        public boolean followsAuto() {
+            return isAuto(follow) && database != Level.PREPARE;
         }
 
         /** Without stale-if-error. */
@@ -155,16 +189,30 @@ public record LockstepDatabaseProperties(
      * @param username User that may read the log. If not set, that of the DataSource.
      * @param password Password of that user.
      * @param maxSlotWalSize How much WAL a follower's replication slot may retain on PostgreSQL before it is dropped. At least 16MB.
+     * @param tables The tables on which caches with follow=auto may depend, such as product or sys_*. If not set, those of the publication lockstep on PostgreSQL, and of the default schema on MySQL.
      */
     public record Follow(
             @DefaultValue("10s") Duration bound,
             @Nullable String url,
             @Nullable String username,
             @Nullable String password,
-            @DefaultValue("1GB") DataSize maxSlotWalSize) {
+            @DefaultValue("1GB") DataSize maxSlotWalSize,
+            @DefaultValue List<String> tables) {
 
         @ConstructorBinding
-        public Follow {}
+        public Follow {
+            tables = List.copyOf(tables);
+        }
+
+        /** With the default tables. */
+        public Follow(
+                Duration bound,
+                @Nullable String url,
+                @Nullable String username,
+                @Nullable String password,
+                DataSize maxSlotWalSize) {
+            this(bound, url, username, password, maxSlotWalSize, List.of());
+        }
 
         /** With the default WAL limit. */
         public Follow(Duration bound, @Nullable String url, @Nullable String username, @Nullable String password) {

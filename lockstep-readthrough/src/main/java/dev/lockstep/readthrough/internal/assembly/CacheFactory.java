@@ -7,6 +7,7 @@ import dev.lockstep.readthrough.Loader;
 import dev.lockstep.readthrough.internal.follow.ChangeLogSettings;
 import dev.lockstep.readthrough.internal.follow.FollowedCache;
 import dev.lockstep.readthrough.internal.follow.FollowerSupervisor;
+import dev.lockstep.readthrough.internal.follow.Plans;
 import dev.lockstep.readthrough.internal.follow.TokenKeeper;
 import dev.lockstep.readthrough.internal.format.Payload;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
@@ -30,6 +31,7 @@ import dev.lockstep.readthrough.internal.read.UnresponsiveShards;
 import dev.lockstep.readthrough.internal.redis.Keyspace;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
+import dev.lockstep.readthrough.internal.sql.QueryCache;
 import dev.lockstep.readthrough.internal.support.CacheConfig;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;
 import dev.lockstep.readthrough.internal.support.Warnings;
@@ -70,6 +72,9 @@ public final class CacheFactory {
     private @Nullable FollowerSupervisor followerSupervisor;
     /** Null until a cache has stale-if-error. */
     private @Nullable OutageDetector outageDetector;
+
+    /** Null until a cache verifies its loads. */
+    private @Nullable QueryCache queries;
 
     public CacheFactory(
             Lockstep redis, DataSource database, ConnectionChecks connectionChecks, TimeAndRandom timeAndRandom) {
@@ -118,9 +123,11 @@ public final class CacheFactory {
                 followSpec == null
                         ? GenerationPolicy.LONG_LIVED
                         : GenerationPolicy.forStalenessBound(followSpec.bound()));
-        FollowedCache followed = followSpec == null || databaseGate == null
+        FollowedCache followed =
+                followSpec == null || databaseGate == null ? null : follow(keyspace, spec, followSpec, databaseGate);
+        Plans plans = followed == null || databaseGate == null || !followed.isAuto()
                 ? null
-                : follow(new FollowedCache(keyspace, spec, timeAndRandom.nanoClock()), databaseGate);
+                : new Plans(name, followed, spec, queriesOf(databaseGate), timeAndRandom.nanoClock());
         ReplicaLoadHandler replicaPolicy =
                 new ReplicaLoadHandler(name, spec, () -> clear(view, keyspace), timeAndRandom.nanoClock());
         LoadExecutor<K, V> loads = new LoadExecutor<>(
@@ -176,6 +183,7 @@ public final class CacheFactory {
                 keyspace,
                 loader == null ? GenerationPolicy.forExpiry(spec.expiryMillis()) : null,
                 followed,
+                plans,
                 reads,
                 loads,
                 refreshes,
@@ -187,12 +195,29 @@ public final class CacheFactory {
                 warnings);
     }
 
-    private FollowedCache follow(FollowedCache cache, DatabaseGate gate) throws SQLException {
-        if (gate.dialect() != Dialect.H2) {
-            return getOrStartSupervisor(gate).add(cache);
+    private FollowedCache follow(
+            Keyspace keyspace, CacheConfig<?> spec, CacheConfig.FollowSpec followSpec, DatabaseGate gate)
+            throws SQLException {
+        FollowerSupervisor supervisor = gate.dialect() == Dialect.H2 ? null : getOrStartSupervisor(gate);
+        FollowedCache cache = followSpec.isAuto()
+                ? FollowedCache.auto(
+                        supervisor == null ? keyspace.namespace() : supervisor.schemas(),
+                        changeLogSettings.useTables(),
+                        spec,
+                        timeAndRandom.nanoClock())
+                : new FollowedCache(keyspace, spec, timeAndRandom.nanoClock());
+        if (supervisor != null) {
+            return supervisor.add(cache);
         }
         cache.onFollowerStopped("H2 has no log. To test with one, start a PostgreSQL by lockstep-local-database");
         return cache;
+    }
+
+    private synchronized QueryCache queriesOf(DatabaseGate gate) {
+        if (queries == null) {
+            queries = new QueryCache(gate.dialect().isMysql());
+        }
+        return queries;
     }
 
     private synchronized FollowerSupervisor getOrStartSupervisor(DatabaseGate gate) throws SQLException {

@@ -5,9 +5,11 @@ import dev.lockstep.readthrough.internal.jdbc.Dialect;
 import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
 import dev.lockstep.readthrough.internal.log.GateSql;
 import dev.lockstep.readthrough.internal.log.Login;
+import dev.lockstep.readthrough.internal.log.Rule;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.List;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
@@ -34,6 +36,9 @@ public final class ChangeLogSettings {
     private volatile LoginOverride loginOverride = new LoginOverride(null, null, null);
     private volatile long maxSlotWalBytes = 1L << 30;
 
+    private volatile List<Rule> tables = List.of();
+    private volatile boolean areTablesInUse;
+
     public ChangeLogSettings(DataSource dataSource) {
         this.dataSource = dataSource;
     }
@@ -52,6 +57,21 @@ public final class ChangeLogSettings {
                             + " bytes. Expected at least 16 MB. Raise lockstep.follow.max-slot-wal-size or CachedDatabase.maxSlotWalBytes");
         }
         maxSlotWalBytes = bytes;
+    }
+
+    public void selectTables(String text) {
+        List<Rule> selected = Rule.parseTables(text);
+        if (areTablesInUse && !selected.equals(tables)) {
+            throw new IllegalStateException(
+                    "A cache with follow=auto exists already. Choose the tables before creating the first");
+        }
+        tables = selected;
+    }
+
+    /** The tables of caches with {@code follow=auto}, which cannot be changed afterwards. Empty for the default. */
+    public List<Rule> useTables() {
+        areTablesInUse = true;
+        return tables;
     }
 
     public ChangeLogFactory createLogFactory(DatabaseGate gate, TimeAndRandom timeAndRandom) throws SQLException {

@@ -4,8 +4,10 @@ import dev.lockstep.readthrough.FollowStatus;
 import dev.lockstep.readthrough.internal.format.Digest;
 import dev.lockstep.readthrough.internal.log.ChangeLog;
 import dev.lockstep.readthrough.internal.log.ClearCause;
+import dev.lockstep.readthrough.internal.log.FollowedSchema;
 import dev.lockstep.readthrough.internal.log.KeyCatalog;
 import dev.lockstep.readthrough.internal.log.Rule;
+import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
 import dev.lockstep.readthrough.internal.redis.Keyspace;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
 import dev.lockstep.readthrough.internal.support.CacheConfig;
@@ -28,6 +30,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A <em>follower</em> reads the log and deletes the keys of changed rows. Each heartbeat that it reads back from the log is a
  * <em>proof</em> that it has missed nothing. Without a proof within the staleness <em>bound</em>, all cached values expire.
+ *
+ * <p>All caches with {@code follow=auto} and equal settings share one instance, whose rules select the tables.
  */
 public final class FollowedCache {
 
@@ -46,8 +50,12 @@ public final class FollowedCache {
     private final Duration bound;
     private final LongSupplier nanoClock;
     private final CacheConfig<?> config;
+    private final boolean isAuto;
     private final Map<ClearCause, Long> clearCounts = new EnumMap<>(ClearCause.class);
-    private volatile FollowerTokens tokens;
+    private volatile Tokens tokens;
+
+    /** What a follower has published about the catalog; null if none has a proof. */
+    private volatile @Nullable String publishedCatalog;
 
     private @Nullable String lastClear;
     private @Nullable String lastFailure;
@@ -60,20 +68,43 @@ public final class FollowedCache {
 
     private long provenAtNanos;
 
+    /** A cache with rules of its own. */
     public FollowedCache(Keyspace keyspace, CacheConfig<?> config, LongSupplier nanoClock) {
+        this(keyspace, Objects.requireNonNull(config.followSpec()).rules(), config, nanoClock);
+    }
+
+    /**
+     * The state of the caches with {@code follow=auto}.
+     *
+     * @param schemas tells apart the applications that share a server
+     * @param tables empty for the default
+     */
+    public static FollowedCache auto(String schemas, List<Rule> tables, CacheConfig<?> config, LongSupplier nanoClock) {
+        GenerationPolicy policy = GenerationPolicy.forStalenessBound(
+                Objects.requireNonNull(config.followSpec()).bound());
+        return new FollowedCache(new Keyspace("with follow=auto", schemas, policy), tables, config, nanoClock);
+    }
+
+    private FollowedCache(Keyspace keyspace, List<Rule> unsortedRules, CacheConfig<?> config, LongSupplier nanoClock) {
         CacheConfig.FollowSpec followSpec = Objects.requireNonNull(config.followSpec());
         this.config = config;
         this.keyspace = keyspace;
-        this.rules = followSpec.rules().stream()
+        isAuto = followSpec.isAuto();
+        this.rules = unsortedRules.stream()
                 .sorted(Comparator.comparing(Rule::normalized))
                 .toList();
         this.bound = followSpec.bound();
         this.nanoClock = nanoClock;
         List<String> normalizedRules = rules.stream().map(Rule::normalized).toList();
         String namespace = keyspace.namespace().equals(keyspace.toString()) ? "" : " " + keyspace.namespace();
-        configDigest = Digest.of(normalizedRules + " " + bound + namespace).substring(0, DIGEST_LENGTH);
+        // Stale reads retire the tokens for their own time, so caches share tokens only if that is equal.
+        String staleness = isAuto ? " " + config.staleIfErrorNanos() : "";
+        configDigest =
+                Digest.of(normalizedRules + " " + bound + namespace + staleness).substring(0, DIGEST_LENGTH);
         provenAtNanos = nanoClock.getAsLong();
-        tokens = new FollowerTokens(keyspace, config, configDigest, rules, KeyCatalog.unknown(rules));
+        tokens = isAuto
+                ? new TableTokens(keyspace, configDigest, FollowedSchema.UNKNOWN)
+                : new FollowerTokens(keyspace, config, configDigest, rules, KeyCatalog.unknown(rules));
     }
 
     String name() {
@@ -88,13 +119,41 @@ public final class FollowedCache {
         return keyspace.generationPolicy().ttlMillis();
     }
 
-    /** The Redis key whose TTL shows the age of the latest proof, and whose value is the {@link KeyCatalog}. No entry depends on it. */
-    RedisKey statusKey() {
-        return RedisKey.of("lockstep:cache:" + name() + ":proof:" + configDigest);
+    public boolean isAuto() {
+        return isAuto;
     }
 
-    public FollowerTokens tokens() {
+    RedisKey statusKey() {
+        return tokens.statusKey();
+    }
+
+    Tokens tokens() {
         return tokens;
+    }
+
+    /** Only for a cache with rules of its own. */
+    public FollowerTokens ruleTokens() {
+        return (FollowerTokens) tokens;
+    }
+
+    /** Takes the catalog of a cache with {@code follow=auto}, and returns its tokens. */
+    TableTokens adopt(FollowedSchema schema) {
+        TableTokens current = (TableTokens) tokens;
+        // Plans belong to an instance.
+        if (!current.schema().digest().equals(schema.digest())
+                || !current.schema().server().equals(schema.server())) {
+            current = new TableTokens(keyspace, configDigest, schema);
+            tokens = current;
+        }
+        return current;
+    }
+
+    /** Whether this is a cache with {@code follow=auto} whose catalog is not the follower's, or not that of this server. */
+    boolean hasOutdatedSchema(String primaryServer) {
+        String published = publishedCatalog;
+        return tokens instanceof TableTokens current
+                && (!current.schema().server().equals(primaryServer)
+                        || (published != null && !published.equals(current.encodedCatalog())));
     }
 
     /** Takes the result of checking the rules against the catalog. Returns the tokens to maintain; null if the cache cannot be followed. */
@@ -114,13 +173,17 @@ public final class FollowedCache {
         return updated;
     }
 
-    /** Takes the value of the {@link #statusKey}. */
-    void onPublishedCatalog(@Nullable String encoded) {
-        KeyCatalog catalog =
-                encoded == null || encoded.equals(tokens.encodedCatalog()) ? null : KeyCatalog.decode(encoded, rules);
+    /** Takes the value of the {@link #statusKey}. Returns whether this process now uses the tokens of the follower that has set it. */
+    boolean onPublishedCatalog(@Nullable String encoded) {
+        publishedCatalog = encoded;
+        if (encoded == null || encoded.equals(tokens.encodedCatalog())) {
+            return encoded != null;
+        }
+        KeyCatalog catalog = isAuto ? null : KeyCatalog.decode(encoded, rules);
         if (catalog != null) {
             adopt(catalog);
         }
+        return !isAuto;
     }
 
     /** A new attempt has connected, so the last failure is outdated, unless it explains this wait. */

@@ -11,12 +11,13 @@ import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
 import dev.lockstep.readthrough.internal.log.ClearCause;
 import dev.lockstep.readthrough.internal.log.LogGapException;
 import dev.lockstep.readthrough.internal.log.OpenTransactionException;
+import dev.lockstep.readthrough.internal.log.Rule;
+import dev.lockstep.readthrough.internal.log.TableDiscovery;
 import dev.lockstep.readthrough.internal.protocol.GateState;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;
 import java.sql.SQLException;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -79,11 +80,11 @@ final class Follower {
     private final List<FollowedCache> caches;
     private final long heartbeatIntervalNanos;
     private final long heartbeatTimeoutNanos;
-    /** The subset of {@code caches} whose table and column rules are valid. */
-    private final Map<String, FollowedCache> followedByName = new HashMap<>();
-
-    /** The tokens for the column kinds by which this follower reads the log. Readers may have adopted those of another follower. */
-    private final Map<FollowedCache, FollowerTokens> tokensByCache = new HashMap<>();
+    /**
+     * For each cache with valid rules, the tokens for the catalog by which this follower reads the log. Readers may have adopted those of
+     * another follower.
+     */
+    private final Map<FollowedCache, Tokens> tokensByCache = new HashMap<>();
 
     /** The Redis time of the first heartbeat, since when this follower has seen all changes. */
     private final Map<EpochKey, Long> coveredSinceMillis = new HashMap<>();
@@ -139,12 +140,19 @@ final class Follower {
 
     private void run(Runnable onEnded) {
         String failure = null;
-        try (ChangeLog changeLog = dependencies
-                .logs()
-                .newLog(caches.stream().collect(Collectors.toMap(FollowedCache::name, cache -> cache.rules)))) {
+        // All caches with follow=auto have the same tables.
+        TableDiscovery discovery = caches.stream()
+                .filter(FollowedCache::isAuto)
+                .findAny()
+                .map(cache -> new TableDiscovery(dependencies.logs(), cache.rules))
+                .orElse(null);
+        Map<String, List<Rule>> rulesByCache = caches.stream()
+                .filter(cache -> !cache.isAuto())
+                .collect(Collectors.toMap(FollowedCache::name, cache -> cache.rules));
+        try (ChangeLog changeLog = dependencies.logs().newLog(rulesByCache, discovery)) {
             currentLog = changeLog;
             if (!stopped) {
-                follow(changeLog);
+                follow(changeLog, discovery);
             }
         } catch (LogGapException gap) {
             clearAllCaches(gap);
@@ -171,7 +179,7 @@ final class Follower {
     /** Clears the caches after the log may have omitted a change. Only an optimization: the generation tokens would expire anyway. */
     private void clearAllCaches(LogGapException gap) {
         try {
-            for (FollowedCache cache : followedByName.values()) {
+            for (FollowedCache cache : tokensByCache.keySet()) {
                 cache.onCleared(gap.clearCause(), String.valueOf(gap.getMessage()));
                 dependencies.invalidator().delete(tokensOf(cache).proofKeys());
             }
@@ -180,19 +188,21 @@ final class Follower {
         }
     }
 
-    private void follow(ChangeLog changeLog) throws SQLException, InterruptedException {
+    private void follow(ChangeLog changeLog, @Nullable TableDiscovery discovery)
+            throws SQLException, InterruptedException {
         ChangeLog.ResolvedRules rules = changeLog.open(reason -> caches.forEach(cache -> cache.onWaiting(reason)));
         for (FollowedCache cache : caches) {
-            FollowerTokens tokens = cache.applyResolution(rules);
+            Tokens tokens = discovery != null && cache.isAuto()
+                    ? cache.adopt(discovery.schemaOf(rules))
+                    : cache.applyResolution(rules);
             if (tokens != null) {
                 tokensByCache.put(cache, tokens);
-                followedByName.put(cache.name(), cache);
             }
         }
         // sendHeartbeat() backdates the start of coverage by ROUNDING_MILLIS. The log must have been open by then.
         Thread.sleep(2 * ROUNDING_MILLIS);
         long nextHeartbeatNanos = nanoClock.getAsLong();
-        while (!stopped && !followedByName.isEmpty()) {
+        while (!stopped && !tokensByCache.isEmpty()) {
             if (nanoClock.getAsLong() - nextHeartbeatNanos >= 0) {
                 sendHeartbeat(changeLog);
                 nextHeartbeatNanos = nanoClock.getAsLong() + heartbeatIntervalNanos;
@@ -222,7 +232,7 @@ final class Follower {
 
     private void sendHeartbeat(ChangeLog changeLog) throws SQLException {
         long startNanos = nanoClock.getAsLong();
-        List<RedisKey> proofKeys = followedByName.values().stream()
+        List<RedisKey> proofKeys = tokensByCache.keySet().stream()
                 .flatMap(cache -> tokensOf(cache).proofKeys().stream())
                 .toList();
         Map<String, Long> timesByReplicationId = readRedisTimes(proofKeys);
@@ -277,30 +287,13 @@ final class Follower {
 
     private void delete(ChangeBuffer.Batch batch) throws SQLException, InterruptedException {
         List<RedisKey> redisKeys = new ArrayList<>();
-        batch.clearsByCache().forEach((name, clear) -> {
-            redisKeys.addAll(tokensOf(cacheOf(name)).proofKeys());
-            cacheOf(name).onCleared(clear.cause(), clear.detail());
-        });
-        batch.tablesByCache()
-                .forEach((name, tables) -> tables.forEach(
-                        table -> redisKeys.add(tokensOf(cacheOf(name)).tableKey(table))));
-        batch.keysByCache().forEach((name, keys) -> {
-            FollowedCache cache = cacheOf(name);
-            keys.forEach(key -> Collections.addAll(
-                    redisKeys,
-                    cache.keyspace.unnormalizedKey(key),
-                    tokensOf(cache).rowKey(key)));
-        });
+        tokensByCache.forEach((cache, tokens) -> redisKeys.addAll(tokens.invalidatedBy(batch, cache)));
         dependencies.invalidator().delete(redisKeys);
-        batch.keysByCache().forEach((name, keys) -> cacheOf(name).deletedKeys.add(keys.size()));
+        tokensByCache.forEach((cache, tokens) -> cache.deletedKeys.add(tokens.countKeys(batch)));
     }
 
-    private FollowerTokens tokensOf(FollowedCache cache) {
+    private Tokens tokensOf(FollowedCache cache) {
         return Objects.requireNonNull(tokensByCache.get(cache));
-    }
-
-    private FollowedCache cacheOf(String name) {
-        return Objects.requireNonNull(followedByName.get(name));
     }
 
     /**
@@ -309,7 +302,7 @@ final class Follower {
      */
     private void extendGenerations(Heartbeat heartbeat) {
         Map<FollowedCache, List<Call>> extensionsByCache = new HashMap<>();
-        for (FollowedCache cache : followedByName.values()) {
+        for (FollowedCache cache : tokensByCache.keySet()) {
             cache.onFollowing();
             extensionsByCache.put(cache, extensionsOf(cache, heartbeat));
         }
@@ -319,12 +312,12 @@ final class Follower {
             long elapsedMillis = TimeUnit.NANOSECONDS.toMillis(nanoClock.getAsLong() - heartbeat.startNanos);
             Map<RedisKey, Expiring> statuses = new HashMap<>();
             extensionsByCache.forEach((cache, extensions) -> {
-                FollowerTokens tokens = tokensOf(cache);
+                Tokens tokens = tokensOf(cache);
                 long remainingMillis = cache.generationTtlMillis() - elapsedMillis;
                 if (extensions.size() == tokens.proofKeys().size()
                         && extended.containsAll(extensions)
                         && remainingMillis > 0) {
-                    statuses.put(cache.statusKey(), new Expiring(tokens.encodedCatalog(), remainingMillis));
+                    statuses.put(tokens.statusKey(), new Expiring(tokens.encodedCatalog(), remainingMillis));
                 }
             });
             dependencies.scripts().keepAlive(statuses);

@@ -8,6 +8,8 @@ import dev.lockstep.readthrough.internal.format.Digest;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.log.ChangeLog;
 import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
+import dev.lockstep.readthrough.internal.log.FollowedSchema;
+import dev.lockstep.readthrough.internal.log.TableDiscovery;
 import dev.lockstep.readthrough.internal.protocol.StaleIfError;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;
@@ -16,6 +18,7 @@ import java.sql.SQLTransientException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -43,6 +46,8 @@ public final class FollowerSupervisor {
     private static final long MIN_BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long MAX_BACKOFF_NANOS = TimeUnit.SECONDS.toNanos(5);
 
+    private static final long SCHEMA_READ_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(3);
+
     private final Follower.Dependencies dependencies;
     private final LongSupplier nanoClock;
     /** Runs Redis commands, and remembers errors that an operator must fix, such as NOPERM. */
@@ -51,7 +56,7 @@ public final class FollowerSupervisor {
     private final FollowerElection election;
     private final List<FollowedCache> caches = new CopyOnWriteArrayList<>();
     private final Semaphore wakeUp = new Semaphore(0);
-    private final Thread thread = new Thread(this::run, "lockstep-follower-seat");
+    private final Thread thread = newDaemon(this::run, "lockstep-follower-seat");
     private volatile boolean closed;
 
     // These fields are confined to the supervisor thread.
@@ -62,6 +67,8 @@ public final class FollowerSupervisor {
 
     private long backoffNanos;
     private long retryAtNanos;
+    private long nextSchemaReadNanos;
+    private CompletableFuture<?> schemaRead = CompletableFuture.completedFuture(true);
 
     public FollowerSupervisor(
             ChangeLogFactory logs,
@@ -87,7 +94,7 @@ public final class FollowerSupervisor {
                 timeAndRandom);
         election = new FollowerElection(scripts, entries, timeAndRandom);
         retryAtNanos = nanoClock.getAsLong();
-        thread.setDaemon(true);
+        nextSchemaReadNanos = retryAtNanos;
         thread.start();
     }
 
@@ -99,7 +106,10 @@ public final class FollowerSupervisor {
      */
     public synchronized FollowedCache add(FollowedCache cache) throws SQLException {
         for (FollowedCache existing : caches) {
-            if (existing.name().equals(cache.name())) {
+            if (existing.isAuto() == cache.isAuto()
+                    && (cache.isAuto()
+                            ? existing.configDigest.equals(cache.configDigest)
+                            : existing.name().equals(cache.name()))) {
                 if (!existing.configDigest.equals(cache.configDigest)) {
                     throw new IllegalArgumentException("The cache " + cache.name() + " follows " + existing.rules
                             + " already. Expected the same rules and the same bound, or another name");
@@ -113,6 +123,11 @@ public final class FollowerSupervisor {
         return cache;
     }
 
+    /** Tells apart the applications that share a database server. */
+    public String schemas() {
+        return dependencies.logs().gateSql().table() + dependencies.logs().schemas();
+    }
+
     public TokenKeeper newTokenKeeper(FollowedCache cache, StaleIfError policy) {
         return new TokenKeeper(cache, policy, dependencies.scripts(), nanoClock);
     }
@@ -120,7 +135,7 @@ public final class FollowerSupervisor {
     /** Checks that the change log is readable, that it belongs to the cache's database, and that Redis permits a follower's commands. */
     private void checkSetUp(FollowedCache cache) throws SQLException {
         String errorPrefix = "The cache " + cache.name() + " cannot follow the database's log. ";
-        try (ChangeLog probeLog = dependencies.logs().newLog(Map.of(cache.name(), cache.rules))) {
+        try (ChangeLog probeLog = dependencies.logs().newLog(Map.of(cache.name(), cache.rules), null)) {
             ChangeLog.CheckResult checked =
                     probeLog.check(warning -> log.warn("The cache {} may get few hits: {}", cache.name(), warning));
             // The gate is the caches' state row. Reading it updates primaryServer(), the database server that the
@@ -131,7 +146,11 @@ public final class FollowerSupervisor {
                         + ") than the cache's own (" + dependencies.gate().primaryServer()
                         + "). Expected the same database on the primary.");
             }
-            cache.applyResolution(checked.rules());
+            if (cache.isAuto()) {
+                cache.adopt(readSchema(cache));
+            } else {
+                cache.applyResolution(checked.rules());
+            }
         } catch (SQLException e) {
             dependencies.gate().readFresh(); // throws if the cause is a database outage
             if (ChangeLogFactory.isLockTimeout(e)) {
@@ -155,6 +174,41 @@ public final class FollowerSupervisor {
             throw new DatabaseException(errorPrefix + "Redis says: " + redisError
                     + ". Its user needs +eval +get +set +del +time +pttl +pexpireat");
         }
+    }
+
+    private FollowedSchema readSchema(FollowedCache cache) throws SQLException {
+        TableDiscovery discovery = new TableDiscovery(dependencies.logs(), cache.rules);
+        try (ChangeLog catalog = dependencies.logs().newLog(Map.of(), discovery)) {
+            return discovery.schemaOf(catalog.resolve());
+        }
+    }
+
+    /** Reads the catalog again after a migration or a switchover. Until then, values live at most the bound. */
+    private void updateSchemas(List<FollowedCache> currentCaches) {
+        String server = dependencies.gate().primaryServer();
+        List<FollowedCache> outdated = currentCaches.stream()
+                .filter(cache -> cache.hasOutdatedSchema(server))
+                .toList();
+        if (outdated.isEmpty() || !schemaRead.isDone() || nanoClock.getAsLong() - nextSchemaReadNanos < 0) {
+            return;
+        }
+        nextSchemaReadNanos = nanoClock.getAsLong() + SCHEMA_READ_INTERVAL_NANOS;
+        schemaRead = CompletableFuture.runAsync(
+                () -> {
+                    try {
+                        FollowedSchema schema = readSchema(outdated.get(0));
+                        outdated.forEach(cache -> cache.adopt(schema));
+                    } catch (SQLException | RuntimeException e) {
+                        log.debug("The database's catalog cannot be read", e);
+                    }
+                },
+                task -> newDaemon(task, "lockstep-catalog").start()); // a locked table must not delay the election
+    }
+
+    private static Thread newDaemon(Runnable task, String name) {
+        Thread daemon = new Thread(task, name);
+        daemon.setDaemon(true);
+        return daemon;
     }
 
     private void run() {
@@ -194,9 +248,11 @@ public final class FollowerSupervisor {
                 .thenAccept(statuses -> currentCaches.forEach(cache -> {
                     FollowerScripts.Expiring status = statuses.get(cache.statusKey());
                     // The catalog first, so that a cache that is proven already uses the follower's tokens.
-                    cache.onPublishedCatalog(status == null || status.ttlMillis() < 0 ? null : status.value());
-                    cache.onProofTtl(status == null ? -1 : status.ttlMillis(), nowNanos);
+                    boolean isInUse =
+                            cache.onPublishedCatalog(status == null || status.ttlMillis() < 0 ? null : status.value());
+                    cache.onProofTtl(status != null && isInUse ? status.ttlMillis() : -1, nowNanos);
                 }));
+        updateSchemas(currentCaches);
         String redisError = entries.takePersistentError();
         if (redisError != null) {
             currentCaches.forEach(cache -> cache.onRedisError(redisError));

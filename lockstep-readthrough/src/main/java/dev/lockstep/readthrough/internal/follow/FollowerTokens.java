@@ -2,6 +2,7 @@ package dev.lockstep.readthrough.internal.follow;
 
 import dev.lockstep.readthrough.FollowRule;
 import dev.lockstep.readthrough.internal.format.Digest;
+import dev.lockstep.readthrough.internal.log.ChangeBuffer;
 import dev.lockstep.readthrough.internal.log.KeyCatalog;
 import dev.lockstep.readthrough.internal.log.KeyKind;
 import dev.lockstep.readthrough.internal.log.RowNamer;
@@ -9,14 +10,17 @@ import dev.lockstep.readthrough.internal.log.Rule;
 import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
 import dev.lockstep.readthrough.internal.redis.Keyspace;
 import dev.lockstep.readthrough.internal.redis.ParentToken;
+import dev.lockstep.readthrough.internal.redis.ParentToken.Kind;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
 import dev.lockstep.readthrough.internal.support.CacheConfig;
 import dev.lockstep.readthrough.internal.support.Warnings;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -33,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A <em>legacy-compatible</em> cache has only rules that the followers of every release understand. There, an entry under a canonical key carries
  * none of these tokens, and the generation tokens of the default namespace serve as its proof.
  */
-public final class FollowerTokens {
+public final class FollowerTokens implements Tokens {
     /** A key that may mean more rows depends on the whole table. */
     private static final int MAX_ROW_TOKENS = 4;
 
@@ -44,6 +48,7 @@ public final class FollowerTokens {
     private final Keyspace root;
     private final String keyPrefix;
     private final String encodedCatalog;
+    private final RedisKey statusKey;
     private final boolean isLegacyCompatible;
     private final GenerationPolicy longLived;
     private final GenerationPolicy rowPolicy;
@@ -64,43 +69,53 @@ public final class FollowerTokens {
         this.root = root;
         keyPrefix = "lockstep:cache:" + root.namespace();
         encodedCatalog = catalog.encode();
+        statusKey = RedisKey.of("lockstep:cache:" + root + ":proof:" + configDigest);
         isLegacyCompatible =
                 IntStream.range(0, rules.size()).allMatch(i -> RowNamer.isLegacyCompatible(rules.get(i), kinds.get(i)));
         longLived = GenerationPolicy.forExpiry(config.expiryMillis());
         rowPolicy = new GenerationPolicy("", config.maxLoadMillis());
         proof = new ParentToken(
-                RedisKey.of(keyPrefix + ":~proof:" + Digest.of(configDigest + kinds)), root.generationPolicy(), false);
+                RedisKey.of(keyPrefix + ":~proof:" + Digest.of(configDigest + kinds)),
+                root.generationPolicy(),
+                Kind.CACHE);
         boolean coversTenants = rules.stream().allMatch(rule -> rule.schema() != null)
                 || rules.stream().anyMatch(rule -> rule.prefix() != null && rule.schema() == null);
         unproven = coversTenants
                 ? null
-                : new ParentToken(RedisKey.of(keyPrefix + ":~unproven"), root.generationPolicy(), false);
+                : new ParentToken(RedisKey.of(keyPrefix + ":~unproven"), root.generationPolicy(), Kind.CACHE);
         for (int i = 0; i < rules.size(); i++) {
             Rule rule = rules.get(i);
             if (rule.key() != null) {
                 tablesByName
                         .computeIfAbsent(
                                 rule.qualifiedTable(),
-                                name -> new Table(new ParentToken(tableKey(name), longLived, false), new ArrayList<>()))
+                                name -> new Table(
+                                        new ParentToken(tableKey(name), longLived, Kind.CACHE), new ArrayList<>()))
                         .rules
                         .add(new KeyRule(rule.toString(), new RowNamer(rule, kinds.get(i), catalog.tenants())));
             }
         }
     }
 
-    String encodedCatalog() {
+    @Override
+    public RedisKey statusKey() {
+        return statusKey;
+    }
+
+    @Override
+    public String encodedCatalog() {
         return encodedCatalog;
     }
 
-    /** The keys that a follower extends with each heartbeat, and deletes to clear the cache. */
-    List<RedisKey> proofKeys() {
+    @Override
+    public List<RedisKey> proofKeys() {
         List<RedisKey> keys = new ArrayList<>(isLegacyCompatible ? root.generationKeys() : List.of());
         keys.add(proof.key());
         return keys;
     }
 
-    /** The keys of all tokens that expire within the bound. */
-    List<RedisKey> expiringKeys() {
+    @Override
+    public List<RedisKey> expiringKeys() {
         List<RedisKey> keys = proofKeys();
         if (unproven != null) {
             keys.add(unproven.key());
@@ -108,12 +123,34 @@ public final class FollowerTokens {
         return keys;
     }
 
-    RedisKey tableKey(String ruleTable) {
+    @Override
+    public List<RedisKey> invalidatedBy(ChangeBuffer.Batch changes, FollowedCache cache) {
+        List<RedisKey> keys = new ArrayList<>();
+        ChangeBuffer.Clear clear = changes.clearsByCache().get(cache.name());
+        if (clear != null) {
+            keys.addAll(proofKeys());
+            cache.onCleared(clear.cause(), clear.detail());
+        }
+        changes.tablesByCache().getOrDefault(cache.name(), Set.of()).forEach(table -> keys.add(tableKey(table)));
+        changedKeys(changes).forEach(key -> Collections.addAll(keys, root.unnormalizedKey(key), rowKey(key)));
+        return keys;
+    }
+
+    @Override
+    public int countKeys(ChangeBuffer.Batch changes) {
+        return changedKeys(changes).size();
+    }
+
+    private Set<String> changedKeys(ChangeBuffer.Batch changes) {
+        return changes.keysByCache().getOrDefault(root.toString(), Set.of());
+    }
+
+    private RedisKey tableKey(String ruleTable) {
         return RedisKey.of(keyPrefix + ":~table:" + ruleTable.toLowerCase(Locale.ROOT));
     }
 
     /** The hash tag puts the token into the slot of the row's own entry, so that one command deletes both. */
-    RedisKey rowKey(String rowName) {
+    private RedisKey rowKey(String rowName) {
         return RedisKey.of(keyPrefix + ":~row:{" + root.namespace() + ":" + rowName + "}");
     }
 
@@ -141,7 +178,7 @@ public final class FollowerTokens {
             }
             for (String rowName : rowNames) {
                 if (!inDefaultNamespace || !rowName.equals(key.toString())) {
-                    ParentToken token = new ParentToken(rowKey(rowName), rowPolicy, true);
+                    ParentToken token = new ParentToken(rowKey(rowName), rowPolicy, Kind.ROW);
                     if (!tokens.contains(token)) {
                         tokens.add(token);
                     }

@@ -77,6 +77,19 @@ public final class Payload {
         return start < 0 ? "" : fingerprint.substring(start, fingerprint.lastIndexOf('.'));
     }
 
+    /** The label in a stored value's fingerprint, which names its tokens; null if it has none. */
+    public static @Nullable String labelIn(String payload) {
+        String fingerprint = fingerprintIn(payload);
+        int start = fingerprint.indexOf('(');
+        int end = fingerprint.indexOf(')', start);
+        return start < 0 || end < 0 ? null : fingerprint.substring(start + 1, end);
+    }
+
+    /** The part of a fingerprint that holds a label. It precedes the parent tokens. */
+    public static String encodeLabel(@Nullable String label) {
+        return label == null ? "" : "(" + label + ")";
+    }
+
     private static String withoutParents(String fingerprint) {
         int parentsStart = fingerprint.indexOf(PARENT_SEPARATOR);
         if (parentsStart < 0) {

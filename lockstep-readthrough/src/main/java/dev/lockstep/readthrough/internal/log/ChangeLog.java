@@ -32,6 +32,9 @@ public interface ChangeLog extends AutoCloseable {
      */
     CheckResult check(Consumer<String> warnings) throws SQLException, InterruptedException;
 
+    /** Resolves the rules as {@link #open} does, without reading the log. Call it in place of that. */
+    ResolvedRules resolve() throws SQLException;
+
     /**
      * When it returns, the log will have every commit that becomes visible later.
      *

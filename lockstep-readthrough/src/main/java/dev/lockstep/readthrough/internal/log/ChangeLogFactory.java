@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.function.DoubleSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Creates readers of one database's change log (WAL or binlog), and holds what they share.
@@ -40,14 +41,19 @@ public record ChangeLogFactory(
                 .toList();
     }
 
-    /** Creates a log that is not yet open. */
-    public ChangeLog newLog(Map<String, List<Rule>> rulesByCache) throws WrongSetUpException {
+    /**
+     * Creates a log that is not yet open.
+     *
+     * @param discovery adds further rules when the log is opened; null for none
+     */
+    public ChangeLog newLog(Map<String, List<Rule>> rulesByCache, @Nullable TableDiscovery discovery)
+            throws WrongSetUpException {
         if (isMysql) {
             requireClass(BINLOG_CLIENT, "io.debezium:mysql-binlog-connector-java:0.41.5");
-            return new MysqlLog(this, rulesByCache);
+            return new MysqlLog(this, rulesByCache, discovery);
         }
         requireClass("org.postgresql.PGConnection", "org.postgresql:postgresql");
-        return new PostgresLog(this, rulesByCache);
+        return new PostgresLog(this, rulesByCache, discovery);
     }
 
     private static void requireClass(String type, String dependency) throws WrongSetUpException {

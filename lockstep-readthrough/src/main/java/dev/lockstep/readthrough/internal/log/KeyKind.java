@@ -52,8 +52,7 @@ public enum KeyKind {
     }
 
     /** The canonical form of a part of a key, or of a column's text; null if it has none. */
-    @Nullable
-    String canonicalize(@Nullable Object value) {
+    public @Nullable String canonicalize(@Nullable Object value) {
         if (this == OPAQUE) {
             return "?";
         }

@@ -36,7 +36,9 @@ final class MysqlLog implements ChangeLog {
 
     private final ChangeLogFactory factory;
     /** The tables and key columns that each cache depends on. */
-    private final Map<String, List<Rule>> rulesByCache;
+    private Map<String, List<Rule>> rulesByCache;
+
+    private final @Nullable TableDiscovery discovery;
 
     private final ChangeBuffer buffer = new ChangeBuffer();
     private final LogResources resources = new LogResources();
@@ -52,7 +54,8 @@ final class MysqlLog implements ChangeLog {
 
     private long lastBatchNanos;
 
-    MysqlLog(ChangeLogFactory factory, Map<String, List<Rule>> rulesByCache) {
+    MysqlLog(ChangeLogFactory factory, Map<String, List<Rule>> rulesByCache, @Nullable TableDiscovery discovery) {
+        this.discovery = discovery;
         this.factory = factory;
         this.rulesByCache = rulesByCache;
     }
@@ -207,13 +210,31 @@ final class MysqlLog implements ChangeLog {
     }
 
     @Override
-    public ResolvedRules open(Consumer<String> onWaiting) throws SQLException, InterruptedException {
-        Login login = factory.logins().get();
+    public ResolvedRules resolve() throws SQLException {
+        connectAndDiscover(factory.logins().get());
+        return readTableMetadata(rulesByCache, new SetUpProblems()).rules();
+    }
+
+    private List<Row> queryAll(String sql, String... parameters) throws SQLException {
+        return Row.queryAll(connection(), sql, parameters);
+    }
+
+    private void connectAndDiscover(Login login) throws SQLException {
         SetUpProblems problems = new SetUpProblems();
         connect(login, problems);
         problems.throwIfFatal();
         // Throws if the server is not the primary.
-        ChangeLogFactory.parseGateRow(Row.queryOne(connection(), factory.gateQuery()));
+        String server = ChangeLogFactory.parseGateRow(Row.queryOne(connection(), factory.gateQuery()))
+                .server();
+        if (discovery != null) {
+            rulesByCache = discovery.addRules(server, this::queryAll, rulesByCache);
+        }
+    }
+
+    @Override
+    public ResolvedRules open(Consumer<String> onWaiting) throws SQLException, InterruptedException {
+        Login login = factory.logins().get();
+        connectAndDiscover(login);
         openBinlog(login);
         if (Row.queryAll(connection(), "select id from " + factory.gateSql().table() + " where id = 2")
                 .isEmpty()) {
@@ -249,7 +270,8 @@ final class MysqlLog implements ChangeLog {
     public GateReply writeHeartbeat(long token) throws SQLException {
         MysqlTables tables = tableMetadata.join();
         if (haveErrorsChanged(tables.rules().errorsByCache())
-                || !readFingerprint(tables).equals(catalogFingerprint)) {
+                || !readFingerprint(tables).equals(catalogFingerprint)
+                || (discovery != null && discovery.hasChanged(this::queryAll))) {
             throw tableAltered(); // clears the caches, and restarts the follower
         }
         writeToken(token);

@@ -118,8 +118,9 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
             throws SQLException {
         Map<Table, List<Dependency>> dependenciesByTable = new HashMap<>();
         ChangeLog.ResolvedRules rules = new ChangeLog.ResolvedRules(new HashMap<>(), new HashMap<>());
+        Map<List<String>, List<Row>> results = new HashMap<>();
         for (Map.Entry<String, List<Rule>> cache : rulesByCache.entrySet()) {
-            RuleResolver resolver = new RuleResolver(connection, schema, account, isLogged, cache.getKey());
+            RuleResolver resolver = new RuleResolver(connection, results, schema, account, isLogged, cache.getKey());
             for (Rule rule : cache.getValue()) {
                 resolver.resolve(rule);
             }
@@ -205,9 +206,18 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
         private final String schema;
         private final String account;
         private final Predicate<String> isLogged;
-        private final Map<String, List<Row>> tablesByName = new HashMap<>();
 
-        RuleResolver(Connection connection, String schema, String account, Predicate<String> isLogged, String cache) {
+        /** By query and parameters. Shared, since many rules name the same tables and parents. */
+        private final Map<List<String>, List<Row>> results;
+
+        RuleResolver(
+                Connection connection,
+                Map<List<String>, List<Row>> results,
+                String schema,
+                String account,
+                Predicate<String> isLogged,
+                String cache) {
+            this.results = results;
             this.connection = connection;
             this.schema = schema;
             this.account = account;
@@ -272,12 +282,7 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
         }
 
         private @Nullable Table findTable(Rule rule, SqlIdentifier schemaName, SqlIdentifier name) throws SQLException {
-            // The schemas of all tenants have parent tables of the same name.
-            List<Row> tables = tablesByName.get(name.text());
-            if (tables == null) {
-                tables = Row.queryAll(connection, TABLES_QUERY, name.toLike());
-                tablesByName.put(name.text(), tables);
-            }
+            List<Row> tables = query(TABLES_QUERY, name.toLike());
             Row schemaRow = Row.findByName(tables, 0, schemaName, false);
             Row tableRow = schemaRow == null
                     ? null
@@ -318,8 +323,21 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
             return table;
         }
 
+        private List<Row> query(String sql, String... parameters) throws SQLException {
+            List<String> key =
+                    Stream.concat(Stream.of(sql), Stream.of(parameters)).toList();
+            List<Row> rows = results.get(key);
+            if (rows == null) {
+                rows = parameters.length == 0
+                        ? Row.executeUnprepared(connection, sql)
+                        : Row.queryAll(connection, sql, parameters);
+                results.put(key, rows);
+            }
+            return rows;
+        }
+
         private List<Column> columnsOf(Table table) throws SQLException {
-            return Row.queryAll(connection, COLUMNS_QUERY, table.schema(), table.name()).stream()
+            return query(COLUMNS_QUERY, table.schema(), table.name()).stream()
                     .filter(row -> row.text(5).equals(table.name()))
                     .map(row -> new Column(
                             row.text(0),
@@ -345,9 +363,7 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
         private void addParents(Rule rule, Table child) throws SQLException {
             String definition;
             try {
-                definition = Row.executeUnprepared(connection, "show create table " + child.quoted())
-                        .get(0)
-                        .text(1);
+                definition = query("show create table " + child.quoted()).get(0).text(1);
             } catch (SQLException e) {
                 if (!"42000".equals(e.getSQLState())) {
                     throw e;

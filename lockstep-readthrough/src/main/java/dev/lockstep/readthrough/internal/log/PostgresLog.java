@@ -68,7 +68,9 @@ final class PostgresLog implements ChangeLog {
 
     private final ChangeLogFactory factory;
     /** The tables and key columns that each cache depends on. */
-    private final Map<String, List<Rule>> rulesByCache;
+    private Map<String, List<Rule>> rulesByCache;
+
+    private final @Nullable TableDiscovery discovery;
 
     private final String slotName;
     private final ChangeBuffer buffer = new ChangeBuffer();
@@ -80,7 +82,8 @@ final class PostgresLog implements ChangeLog {
     private long lastBatchNanos;
     private volatile boolean streaming;
 
-    PostgresLog(ChangeLogFactory factory, Map<String, List<Rule>> rulesByCache) {
+    PostgresLog(ChangeLogFactory factory, Map<String, List<Rule>> rulesByCache, @Nullable TableDiscovery discovery) {
+        this.discovery = discovery;
         this.factory = factory;
         this.rulesByCache = rulesByCache;
         this.slotName = "lockstep_" + factory.newToken();
@@ -168,16 +171,30 @@ final class PostgresLog implements ChangeLog {
     }
 
     @Override
-    public ResolvedRules open(Consumer<String> onWaiting) throws SQLException, InterruptedException {
-        Login login = factory.logins().get();
+    public ResolvedRules resolve() throws SQLException {
+        return connectAndResolve(factory.logins().get()).rules();
+    }
+
+    private PostgresTables connectAndResolve(Login login) throws SQLException {
         SetUpProblems problems = new SetUpProblems();
         connect(login, problems);
         problems.throwIfFatal();
-        ChangeLogFactory.parseGateRow(queries().queryOne(factory.gateQuery())); // throws unless this is the primary
-        PostgresTables tables = PostgresTables.read(queries(), factory.schemas(), rulesByCache, new SetUpProblems());
+        // Throws unless this is the primary.
+        String server = ChangeLogFactory.parseGateRow(queries().queryOne(factory.gateQuery()))
+                .server();
+        if (discovery != null) {
+            rulesByCache = discovery.addRules(server, queries()::queryAll, rulesByCache);
+        }
+        return PostgresTables.read(queries(), factory.schemas(), rulesByCache, new SetUpProblems());
+    }
+
+    @Override
+    public ResolvedRules open(Consumer<String> onWaiting) throws SQLException, InterruptedException {
+        Login login = factory.logins().get();
+        PostgresTables tables = connectAndResolve(login);
         catalogFingerprint = tables.fingerprint();
         // If no cache has valid rules, there is nothing to stream.
-        if (tables.rules().keysByCache().isEmpty()) {
+        if (tables.rules().keysByCache().isEmpty() && discovery == null) {
             return tables.rules();
         }
         Connection replication = resources.open(login, REPLICATION_PROPERTIES);
@@ -318,8 +335,9 @@ final class PostgresLog implements ChangeLog {
     public GateReply writeHeartbeat(long token) throws SQLException {
         checkServer();
         if (!PostgresTables.read(queries(), factory.schemas(), rulesByCache, new SetUpProblems())
-                .fingerprint()
-                .equals(catalogFingerprint)) {
+                        .fingerprint()
+                        .equals(catalogFingerprint)
+                || (discovery != null && discovery.hasChanged(queries()::queryAll))) {
             throw new LogGapException(
                     ClearCause.DDL,
                     "a followed table, one of its views, policies or types, or the publication was altered");

@@ -25,7 +25,16 @@ public record Rule(
      * @throws IllegalArgumentException if it has another form
      */
     public static List<Rule> parse(String text) {
-        return new RuleParser(text).parse();
+        return new RuleParser(text, false).parse();
+    }
+
+    /**
+     * Reads a text such as {@code product, dict(code), sys_*}, in which a table needs no key. It may be blank.
+     *
+     * @throws IllegalArgumentException if it has another form
+     */
+    public static List<Rule> parseTables(String text) {
+        return text.isBlank() ? List.of() : new RuleParser(text, true).parse();
     }
 
     boolean isPattern() {

@@ -17,10 +17,13 @@ final class RuleParser {
     private static final String SOLE_COLUMN = "(?![^)']*'[^']*')[^\\s\"`.,()*;]++(?=\\s*\\))";
 
     private final String text;
+    private final boolean isTableList;
     private int position;
     private int ruleStart;
 
-    RuleParser(String text) {
+    /** @param isTableList whether a table may stand alone */
+    RuleParser(String text, boolean isTableList) {
+        this.isTableList = isTableList;
         this.text = text;
     }
 
@@ -40,6 +43,9 @@ final class RuleParser {
         if (accept("\\.") != null) {
             schema = table;
             table = SqlIdentifier.parse(expect(TABLE));
+        }
+        if (isTableList && accept("(?=,|$)") != null) {
+            return new Rule(schema, table, null, null);
         }
         expect("\\(");
         if (accept("\\*\\s*\\)") != null) {
@@ -99,9 +105,13 @@ final class RuleParser {
 
     private String expect(String regex) {
         String token = accept(regex);
+        if (token == null && isTableList) {
+            throw new IllegalArgumentException("The tables to follow cannot be read at '" + text.substring(ruleStart)
+                    + "'. Expected table, schema.table, prefix_* or table(column), and commas between several");
+        }
         if (token == null) {
             throw new IllegalArgumentException("The rule to follow cannot be read at '" + text.substring(ruleStart)
-                    + "'. Expected table(column) or table(*), and commas between several. For other keys, write"
+                    + "'. Expected auto alone, or table(column) or table(*), and commas between several. For other keys, write"
                     + " table(column, column) or table('text' + column)");
         }
         return token;

@@ -33,15 +33,21 @@ final class TablePattern {
         return !rule.table().isPattern();
     }
 
+    static boolean isInternal(String schema, String table) {
+        return SYSTEM_SCHEMA.matcher(schema).matches() || OWN_TABLES.contains(table);
+    }
+
+    /** Also for a rule without an asterisk. */
+    boolean matches(String schema, String table) {
+        return schemas.matcher(schema).matches() && tables.matcher(table).matches();
+    }
+
     /** The text at the pattern's first asterisk; null if the table does not match. */
     @Nullable
     String match(String schema, String table) {
         Matcher schemaMatch = schemas.matcher(schema);
         Matcher tableMatch = tables.matcher(table);
-        if (!schemaMatch.matches()
-                || !tableMatch.matches()
-                || SYSTEM_SCHEMA.matcher(schema).matches()
-                || OWN_TABLES.contains(table)) {
+        if (!schemaMatch.matches() || !tableMatch.matches() || isInternal(schema, table)) {
             return null;
         }
         return (schemaMatch.groupCount() > 0 ? schemaMatch : tableMatch).group(1);

@@ -9,6 +9,7 @@ import dev.lockstep.readthrough.internal.redis.Keyspace;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
 import dev.lockstep.readthrough.internal.support.CacheConfig;
+import dev.lockstep.readthrough.internal.support.Warnings;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -104,5 +105,13 @@ public final class LegacyKeyGuard {
 
     private static CompletionStage<EntryReply> completed(EntryReply reply) {
         return CompletableFuture.completedFuture(reply);
+    }
+
+    static void warnOfBypass(Warnings warnings, Keyspace keyspace) {
+        warnings.warnOnce(
+                "Keys of the cache {} with sets, maps or decimals bypass it, since processes of Lockstep's first release may use its"
+                        + " tables, and know these keys by other names. Once all of them are gone, drop the table lockstep_alive if the"
+                        + " database is MySQL or MariaDB, and run: update lockstep_gate set state = '', version = version + 1",
+                keyspace);
     }
 }

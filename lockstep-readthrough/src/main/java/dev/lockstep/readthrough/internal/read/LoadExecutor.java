@@ -9,6 +9,8 @@ import dev.lockstep.readthrough.internal.primary.ConnectionChecks;
 import dev.lockstep.readthrough.internal.primary.PrimarySearch;
 import dev.lockstep.readthrough.internal.primary.PrimaryVerifier;
 import dev.lockstep.readthrough.internal.primary.ReadOrigin;
+import dev.lockstep.readthrough.internal.redis.LoadVerifier;
+import dev.lockstep.readthrough.internal.sql.StatementLog;
 import dev.lockstep.readthrough.internal.support.CacheConfig;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -41,14 +43,22 @@ public final class LoadExecutor<K, V> {
      * @param cacheable whether the result may be cached and shared: the known primary answered, or the cache is soon-equal and accepts the
      *     server that did
      * @param durationNanos how long the connection check and the loader took
+     * @param statements what the loader has run; null unless the cache verifies that
      */
-    record LoadResult<T>(T payload, boolean cacheable, long durationNanos) {}
+    record LoadResult<T>(
+            T payload,
+            boolean cacheable,
+            long durationNanos,
+            @Nullable StatementLog statements) {}
 
     private record InFlightLoad(long startNanos, CompletableFuture<LoadResult<String>> result) {}
 
-    private interface Work<T> {
+    private interface Query<T> {
         T run(Connection connection) throws Exception;
     }
+
+    /** @param verifier null if the statements need not be logged */
+    private record Work<T>(@Nullable LoadVerifier verifier, Query<T> query) {}
 
     private final DataSource dataSource;
     private final Loader<K, V> loader;
@@ -80,12 +90,12 @@ public final class LoadExecutor<K, V> {
      * Loads a key, or shares a running load that began after {@code startedAfterNanos} if its result is cacheable. Waits for an older load
      * to end first.
      */
-    LoadResult<String> load(K key, long startedAfterNanos) {
+    LoadResult<String> load(K key, long startedAfterNanos, @Nullable LoadVerifier verifier) {
         while (true) {
             InFlightLoad ownLoad = new InFlightLoad(nanoClock.getAsLong(), new CompletableFuture<>());
             InFlightLoad otherLoad = inFlightByKey.putIfAbsent(key, ownLoad);
             if (otherLoad == null) {
-                return loadAndShare(key, ownLoad);
+                return loadAndShare(key, ownLoad, verifier);
             }
             Throwable failure =
                     otherLoad.result.handle((loaded, thrown) -> thrown).join();
@@ -96,16 +106,16 @@ public final class LoadExecutor<K, V> {
                 LoadResult<String> shared = otherLoad.result.join();
                 // Do not loop after an uncacheable result: while replicas answer, each caller would queue behind all
                 // earlier callers.
-                return shared.cacheable() ? shared : loadDirectly(key);
+                return shared.cacheable() ? shared : loadDirectly(key, verifier);
             }
         }
     }
 
-    private LoadResult<String> loadAndShare(K key, InFlightLoad ownLoad) {
+    private LoadResult<String> loadAndShare(K key, InFlightLoad ownLoad, @Nullable LoadVerifier verifier) {
         try {
             LoadResult<String> loaded;
             try {
-                loaded = loadDirectly(key);
+                loaded = loadDirectly(key, verifier);
             } finally {
                 inFlightByKey.remove(key);
             }
@@ -124,20 +134,21 @@ public final class LoadExecutor<K, V> {
     }
 
     /** Loads as a caller without a cache would: at once, and without sharing the result. */
-    LoadResult<String> loadDirectly(K key) {
+    LoadResult<String> loadDirectly(K key, @Nullable LoadVerifier verifier) {
         loadCount.increment();
-        return withVerifiedConnection(connection -> Payload.encode(loader.load(connection, key), codec));
+        return withVerifiedConnection(
+                new Work<>(verifier, connection -> Payload.encode(loader.load(connection, key), codec)));
     }
 
     /** The payloads of many keys, loaded together. */
-    LoadResult<Map<K, String>> loadAll(Set<K> keys) {
+    LoadResult<Map<K, String>> loadAll(Set<K> keys, @Nullable LoadVerifier verifier) {
         loadCount.add(keys.size());
-        return withVerifiedConnection(connection -> {
+        return withVerifiedConnection(new Work<>(verifier, connection -> {
             Map<K, V> values = loader.loadAll(connection, new LinkedHashSet<>(keys));
             Map<K, String> payloads = new HashMap<>();
             keys.forEach(key -> payloads.put(key, Payload.encode(values.get(key), codec)));
             return payloads;
-        });
+        }));
     }
 
     private static RuntimeException toUnchecked(Throwable e) {
@@ -229,8 +240,9 @@ public final class LoadExecutor<K, V> {
 
     private <T> LoadResult<T> runTimed(Work<T> work, Connection connection, boolean cacheable, long startNanos)
             throws Exception {
-        T payload = work.run(connection);
-        return new LoadResult<>(payload, cacheable, nanoClock.getAsLong() - startNanos);
+        StatementLog statements = work.verifier == null ? null : work.verifier.newLog();
+        T payload = work.query.run(statements == null ? connection : statements.observe(connection));
+        return new LoadResult<>(payload, cacheable, nanoClock.getAsLong() - startNanos, statements);
     }
 
     private static void restore(Connection connection, boolean autocommit) throws SQLException {

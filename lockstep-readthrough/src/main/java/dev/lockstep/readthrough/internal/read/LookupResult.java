@@ -1,6 +1,7 @@
 package dev.lockstep.readthrough.internal.read;
 
 import dev.lockstep.readthrough.ValueCodec;
+import dev.lockstep.readthrough.internal.sql.StatementLog;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,6 +22,10 @@ public record LookupResult<V>(
 
         /** False if another caller is loading or changing the value. */
         boolean isHeld();
+
+        /** Receives the statements of the load; null unless the cache verifies them. */
+        @Nullable
+        StatementLog statements();
 
         void fill(String payload, long maxTtlMillis);
 

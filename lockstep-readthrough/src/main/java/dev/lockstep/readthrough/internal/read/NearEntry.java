@@ -24,6 +24,8 @@ final class NearEntry<V> {
 
     final long refreshAtMillis;
 
+    final @Nullable String label;
+
     /** Null once the value is shared. */
     private volatile @Nullable String payload;
 
@@ -36,6 +38,7 @@ final class NearEntry<V> {
         String encoded = text.substring(header.length());
         payload = encoded;
         refreshAtMillis = Payload.refreshAtMillis(encoded);
+        label = Payload.labelIn(encoded);
     }
 
     /**

@@ -125,10 +125,14 @@ public final class NearValues<K, V> implements AutoCloseable {
                         != ReadState.Step.HIT) {
             return null;
         }
+        Keyspace stored = keyspace.forStoredLabel(entry.label);
+        if (stored == null) {
+            return null;
+        }
         // The stored fingerprint ends with the token of each parent namespace. append() returns null if a token is
         // missing or invalid.
-        String fingerprint = keyText.fingerprint();
-        for (ParentToken parent : keyspace.parentTokens()) {
+        String fingerprint = stored.fingerprintOf(keyText);
+        for (ParentToken parent : stored.parentTokens()) {
             RedisKey parentGenerationKey = parent.key();
             fingerprint = ParentGenerations.append(
                     fingerprint,
@@ -148,7 +152,7 @@ public final class NearValues<K, V> implements AutoCloseable {
         }
         if (hit != null) {
             hits.increment();
-            refreshes.onHit(keyspace, key, entry.refreshAtMillis);
+            refreshes.onHit(stored, key, entry.refreshAtMillis);
         }
         return hit;
     }

@@ -8,14 +8,12 @@ import dev.lockstep.readthrough.internal.protocol.Gate;
 import dev.lockstep.readthrough.internal.protocol.GateState;
 import dev.lockstep.readthrough.internal.protocol.GateState.SlotEpoch;
 import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
-import dev.lockstep.readthrough.internal.redis.Keyspace;
 import dev.lockstep.readthrough.internal.redis.ParentToken;
 import dev.lockstep.readthrough.internal.redis.RecentGenerations;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,8 +24,6 @@ import org.jspecify.annotations.Nullable;
  * either is noticed by its lock, or deletes the token afterwards.
  */
 final class ParentGenerations {
-
-    static final CompletableFuture<@Nullable String> NO_PARENTS = CompletableFuture.completedFuture("");
 
     private final Gate gate;
     private final RedisEntries entries;
@@ -48,15 +44,6 @@ final class ParentGenerations {
         this.timeAndRandom = timeAndRandom;
     }
 
-    /** The parents' part of a value's fingerprint; null if a token is unavailable. Creates missing tokens. */
-    CompletableFuture<@Nullable String> fingerprintOf(Keyspace keyspace) {
-        CompletableFuture<@Nullable String> fingerprint = NO_PARENTS;
-        for (ParentToken parent : keyspace.parentTokens()) {
-            fingerprint = fingerprint.thenCombine(currentGeneration(parent), ParentGenerations::append);
-        }
-        return fingerprint;
-    }
-
     static @Nullable String append(@Nullable String fingerprint, @Nullable String generation) {
         return fingerprint == null || generation == null ? null : fingerprint + Payload.PARENT_SEPARATOR + generation;
     }
@@ -65,7 +52,7 @@ final class ParentGenerations {
      * Returns a parent's token from memory or from Redis, and creates it if there is no valid one. Completes with null if Redis cannot be
      * used.
      */
-    private CompletionStage<@Nullable String> currentGeneration(ParentToken parent) {
+    CompletableFuture<@Nullable String> currentGeneration(ParentToken parent) {
         RedisKey generationKey = parent.key();
         GenerationPolicy policy = parent.policy();
         // The gate, a database row, gives the slot's epoch: the replication ID and epoch ID that valid entries must
@@ -80,7 +67,7 @@ final class ParentGenerations {
         long sentAtNanos = timeAndRandom.nanoClock().getAsLong();
         String text = EntryFormat.encodeGeneration(
                 epoch.epochId(), policy.readerToken(timeAndRandom.uniqueIds().get()));
-        return (parent.isPerRow()
+        return (parent.kind() != ParentToken.Kind.CACHE
                         ? entries.getOrCreate(generationKey.key(), text, policy.ttlMillis())
                         : entries.get(generationKey.key()))
                 .thenCompose(reply -> {
@@ -96,7 +83,8 @@ final class ParentGenerations {
                         recentGenerations.put(generationKey.key(), reply, sentAtNanos);
                     }
                     return validGeneration(reply, epoch, policy);
-                });
+                })
+                .toCompletableFuture();
     }
 
     /** The token in a reply; null if it is missing, unacceptable, or not of the slot's current epoch (which each Redis failover ends). */

@@ -8,9 +8,11 @@ import dev.lockstep.readthrough.internal.protocol.Gate;
 import dev.lockstep.readthrough.internal.protocol.GateState;
 import dev.lockstep.readthrough.internal.protocol.ReadState;
 import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.LoadVerifier;
 import dev.lockstep.readthrough.internal.redis.RecentGenerations;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
+import dev.lockstep.readthrough.internal.sql.StatementLog;
 import dev.lockstep.readthrough.internal.support.CacheConfig;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;
 import dev.lockstep.readthrough.internal.support.Warnings;
@@ -22,11 +24,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -46,9 +44,6 @@ import org.jspecify.annotations.Nullable;
  * <p>To give up on Redis, a read passes {@code UNAVAILABLE} replies to its state, which leads to an uncached load.
  */
 public final class ReadExecutor<K, V> {
-
-    private static final long INITIAL_BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
-    private static final long MAX_BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
     /** Receives each hit; must not block. */
     public interface HitListener<K> {
@@ -78,6 +73,7 @@ public final class ReadExecutor<K, V> {
     private final ActiveClaims activeClaims;
 
     private final LegacyKeyGuard legacyGuard;
+    private final EntryWriter writer;
     /** Lets a key bypass the cache for a while if caching makes its reads slower. */
     private final ReadCostMonitor costMonitor;
 
@@ -95,11 +91,14 @@ public final class ReadExecutor<K, V> {
         final @Nullable String guardKey;
 
         ReadState state;
-        /** The tokens of enclosing namespaces and of database rows, which a value must also carry; null if one is unavailable. */
-        CompletableFuture<@Nullable String> parentFingerprint = ParentGenerations.NO_PARENTS;
+        final ReadTokens tokens;
 
-        /** When the wait for another reader's load must end; 0 while there was none. */
-        long waitDeadlineNanos;
+        @Nullable
+        StatementLog statements;
+
+        /** Null until this read has found another reader's claim. */
+        @Nullable
+        ClaimWait claimWait;
 
         long sentAtNanos;
 
@@ -126,8 +125,6 @@ public final class ReadExecutor<K, V> {
 
         /** How often the database's primary had changed when the load began. */
         long primaryChangeCount;
-        /** Whether this read waits past its deadline, because this process is still loading the key. */
-        boolean waitExtended;
 
         boolean waitsAdaptively;
         boolean waitTimedOut;
@@ -144,19 +141,14 @@ public final class ReadExecutor<K, V> {
             valueKey = keyspace.valueKey(keyText);
             generationKey = keyspace.generationKeyFor(valueKey);
             guardKey = legacyGuard.guardKeyFor(keyspace, key, keyText);
+            tokens = new ReadTokens(parentGenerations, keyspace);
             state = initialState();
         }
 
         private ReadState initialState() {
             GateState gateState = costMonitor.isBypassed(valueKey) ? null : gate.currentState();
             if (gateState != null && keyText.isNormalized() && !gateState.allowsNormalizedKeys()) {
-                warnings.warnOnce(
-                        "Keys of the cache {} with sets, maps or decimals bypass it, since processes of"
-                                + " Lockstep's first release may use its tables, and know these keys by other"
-                                + " names. Once all of them are gone, drop the table lockstep_alive if the"
-                                + " database is MySQL or MariaDB, and run: update lockstep_gate set state = '',"
-                                + " version = version + 1",
-                        keyspace);
+                LegacyKeyGuard.warnOfBypass(warnings, keyspace);
                 gateState = null;
             }
             // GateState.INITIAL disables caching for all slots, so the read bypasses Redis.
@@ -177,7 +169,7 @@ public final class ReadExecutor<K, V> {
                 case GET_OR_CLAIM -> {
                     // The token must come from a primary. Eventually consistent caches read it with a plain GET, so
                     // send that first: if the same node then accepts the claim, it was still a primary.
-                    parentFingerprint = parentGenerations.fingerprintOf(keyspace);
+                    tokens.fetchPredicted();
                     cachedGeneration = recentGenerations.get(generationKey.key());
                     pendingGeneration = cachedGeneration == null ? unresponsiveShards.read(generationKey) : null;
                     pendingReply = guardKey == null
@@ -190,9 +182,11 @@ public final class ReadExecutor<K, V> {
                             state.expectedEntry(),
                             state.newEntry(),
                             keyspace.generationPolicy().ttlMillis());
-                case CLAIM_INVALID_ENTRY ->
+                case CLAIM_INVALID_ENTRY -> {
+                    tokens.onMiss();
                     pendingReply = entries.compareAndSet(
                             valueKey.key(), state.expectedEntry(), state.newEntry(), spec.claimTtlMillis());
+                }
                 case LOAD_UNCACHED -> pendingStale = staleValues == null ? null : staleValues.lookUp(keyspace, keyText);
                 default -> {}
             }
@@ -243,6 +237,7 @@ public final class ReadExecutor<K, V> {
             }
             if (state.nextStep() == ReadState.Step.CHECK_LOCKS) {
                 missed = true;
+                tokens.onMiss();
                 activeClaims.register(valueKey.key(), state.claim(), sentAtNanos);
             }
         }
@@ -254,14 +249,19 @@ public final class ReadExecutor<K, V> {
                     keyspace.parents().stream().mapToInt(Keyspace::lockId));
         }
 
-        String fingerprint() {
-            return keyspace.parentTokens().isEmpty()
-                    ? keyText.fingerprint()
-                    : keyText.fingerprint() + parentFingerprint.join();
+        /** Fails if the entry is invalidated, or belongs to another key or another release of the application. */
+        boolean tryDecode(Keyspace stored, String payload) {
+            String fingerprint = tokens.fetchFingerprint(stored, keyText);
+            try {
+                value = fingerprint == null ? null : Payload.decodeVerified(payload, fingerprint, keyspace.codec(spec));
+                return fingerprint != null;
+            } catch (RuntimeException e) {
+                return false;
+            }
         }
 
         private EntryReply awaitGeneration() {
-            if (parentFingerprint.join() == null) {
+            if (!tokens.areAvailable()) {
                 return EntryReply.UNAVAILABLE;
             }
             if (pendingGeneration == null) {
@@ -275,6 +275,11 @@ public final class ReadExecutor<K, V> {
         @Override
         public boolean isHeld() {
             return state.nextStep() == ReadState.Step.LOAD;
+        }
+
+        @Override
+        public @Nullable StatementLog statements() {
+            return statements;
         }
 
         /** Caches a value that the caller has loaded itself, provided that this read holds the claim. */
@@ -298,6 +303,7 @@ public final class ReadExecutor<K, V> {
 
         void onLoaded(String payload, LoadExecutor.LoadResult<?> load) {
             value = Payload.decode(payload, keyspace.codec(spec));
+            statements = load.statements();
             fillOrRelease(payload, Long.MAX_VALUE, load.cacheable(), load.durationNanos());
         }
 
@@ -306,24 +312,15 @@ public final class ReadExecutor<K, V> {
             if (waitTimedOut) {
                 costMonitor.onLoadAfterWaitTimeout(loadNanos);
             }
-            if (isHeld() && cacheable && !costMonitor.bypassIfTooSlow(valueKey, loadNanos)) {
+            Keyspace verified = isHeld() && cacheable && !costMonitor.bypassIfTooSlow(valueKey, loadNanos)
+                    ? tokens.verify(statements)
+                    : null;
+            String fingerprint = verified == null ? null : tokens.fingerprint(verified, keyText);
+            if (verified != null && fingerprint != null) {
                 ExpiringPayload expiring = ExpiringPayload.of(
-                        Payload.withFingerprint(payload, fingerprint(), value), maxTtlMillis, spec, timeAndRandom);
+                        Payload.withFingerprint(payload, fingerprint, value), maxTtlMillis, spec, timeAndRandom);
                 state = state.afterLoad(expiring.payload());
-                if (expiring.ttlMillis() > 0) {
-                    legacyGuard.extendTtl(guardKey, expiring.ttlMillis());
-                    entries.extendRowTokens(keyspace, expiring.ttlMillis());
-                    // Stores nothing if a writer has deleted the claim during the load.
-                    entries.compareAndSet(valueKey.key(), state.expectedEntry(), state.newEntry(), expiring.ttlMillis())
-                            .thenAccept(reply -> {
-                                // An empty replication ID means that the command may have failed.
-                                if (reply.replicationId().isEmpty()) {
-                                    entries.compareAndDelete(valueKey.key(), state.claim());
-                                }
-                            });
-                } else {
-                    entries.compareAndDelete(valueKey.key(), state.claim());
-                }
+                writer.store(verified, valueKey, guardKey, state, expiring.ttlMillis());
             } else {
                 unfilled.increment();
                 if (isHeld()) {
@@ -357,44 +354,24 @@ public final class ReadExecutor<K, V> {
          *
          * @param usesLoader whether the cache's loader would run that load, rather than the caller
          */
-        void awaitOtherLoad(long backoffNanos, boolean usesLoader) {
+        void awaitOtherLoad(boolean usesLoader) {
             long nowNanos = timeAndRandom.nanoClock().getAsLong();
-            if (waitDeadlineNanos == 0) {
-                waitDeadlineNanos =
-                        nowNanos + (waitsAdaptively ? costMonitor.adaptiveWaitNanos() : spec.maxWaitNanos());
+            if (claimWait == null) {
+                claimWait = new ClaimWait(
+                        nowNanos + (waitsAdaptively ? costMonitor.adaptiveWaitNanos() : spec.maxWaitNanos()));
                 missed = true;
                 waits.increment();
             }
-            CompletableFuture<Void> localClaimEnded = activeClaims.completionOf(valueKey.key());
-            long remainingNanos = waitDeadlineNanos - nowNanos;
-            if (remainingNanos <= 0) {
-                // The loader runs one load per key at a time. If an older load is running in this process, giving up
-                // would only queue behind it. So extend the wait until that load and its claim have ended, and read
-                // the key once more.
-                boolean wasExtended = waitExtended;
-                waitExtended = usesLoader
-                        && (loads.hasOlderLoadInFlight(key, startNanos) || (wasExtended && localClaimEnded != null));
-                if (!(waitExtended || wasExtended) || Thread.currentThread().isInterrupted()) {
-                    costMonitor.onWaitTimeout();
-                    waitTimedOut = waitsAdaptively && !Thread.currentThread().isInterrupted();
-                    state = state.afterGetOrClaim(EntryReply.UNAVAILABLE, EntryReply.UNAVAILABLE);
-                    return;
-                }
-                remainingNanos = MAX_BACKOFF_NANOS;
+            if (claimWait.await(
+                    nowNanos,
+                    activeClaims.completionOf(valueKey.key()),
+                    () -> usesLoader && loads.hasOlderLoadInFlight(key, startNanos))) {
+                state = initialState();
+            } else {
+                costMonitor.onWaitTimeout();
+                waitTimedOut = waitsAdaptively && !Thread.currentThread().isInterrupted();
+                state = state.afterGetOrClaim(EntryReply.UNAVAILABLE, EntryReply.UNAVAILABLE);
             }
-            try {
-                if (localClaimEnded == null) {
-                    TimeUnit.NANOSECONDS.sleep(Math.min(backoffNanos, remainingNanos));
-                } else {
-                    localClaimEnded.get(remainingNanos, TimeUnit.NANOSECONDS);
-                }
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                waitDeadlineNanos = nowNanos;
-            } catch (ExecutionException | TimeoutException e) {
-                // The read looks at the key again.
-            }
-            state = initialState();
         }
     }
 
@@ -419,6 +396,7 @@ public final class ReadExecutor<K, V> {
         this.hitListener = hitListener;
         activeClaims = new ActiveClaims(spec, entries, timeAndRandom.nanoClock());
         legacyGuard = new LegacyKeyGuard(spec, entries);
+        writer = new EntryWriter(entries, legacyGuard);
         costMonitor = new ReadCostMonitor(keyspace, spec, timeAndRandom.nanoClock(), warnings);
         this.unresponsiveShards = unresponsiveShards;
         recentGenerations = new RecentGenerations(timeAndRandom.nanoClock());
@@ -432,7 +410,7 @@ public final class ReadExecutor<K, V> {
                 return read.value;
             }
             unfilled.increment();
-            return Payload.decode(loads.loadDirectly(key).payload(), keyspace.codec(spec));
+            return Payload.decode(loads.loadDirectly(key, null).payload(), keyspace.codec(spec));
         }
         read.send();
         read.receive();
@@ -461,9 +439,7 @@ public final class ReadExecutor<K, V> {
     public LookupResult<V> lookUp(Keyspace keyspace, K key, WaitMode waitMode) {
         Read read = new Read(keyspace, key);
         read.waitsAdaptively = waitMode == WaitMode.ADAPTIVE;
-        for (long backoffNanos = INITIAL_BACKOFF_NANOS;
-                ;
-                backoffNanos = Math.min(2 * backoffNanos, MAX_BACKOFF_NANOS)) {
+        while (true) {
             read.send();
             read.receive();
             if (tryCompleteAsHit(read)) {
@@ -477,10 +453,12 @@ public final class ReadExecutor<K, V> {
                 loads.loadCount.increment();
                 read.loadStartNanos = timeAndRandom.nanoClock().getAsLong();
                 read.primaryChangeCount = loads.connectionChecks.primaryChangeCount();
+                LoadVerifier verifier = keyspace.verifier();
+                read.statements = verifier == null || !read.isHeld() ? null : verifier.newLog();
                 return LookupResult.missing(read, keyspace.codec(spec));
             }
             if (read.state.nextStep() == ReadState.Step.AWAIT_OTHER_LOAD) {
-                read.awaitOtherLoad(backoffNanos, false);
+                read.awaitOtherLoad(false);
             }
         }
     }
@@ -491,12 +469,12 @@ public final class ReadExecutor<K, V> {
         boolean guardMissing = read.guardKey != null
                 && read.state.nextStep() == ReadState.Step.GET_OR_CLAIM
                 && !legacyGuard.isSet(read.guardKey);
-        read.parentFingerprint = parentGenerations.fingerprintOf(keyspace);
+        read.tokens.fetchPredicted();
         ReadState peeked = guardMissing
                 ? null
                 : ReadOnlyLookup.peek(read.state, read.valueKey, read.generationKey, unresponsiveShards::read);
         if (peeked != null) {
-            read.state = read.parentFingerprint.join() == null
+            read.state = !read.tokens.areAvailable()
                     ? read.state.afterGetOrClaim(EntryReply.UNAVAILABLE, EntryReply.UNAVAILABLE)
                     : peeked;
         }
@@ -507,7 +485,6 @@ public final class ReadExecutor<K, V> {
 
     private void runToCompletion(List<Read> reads) {
         List<Read> pending = new ArrayList<>(reads);
-        long backoffNanos = INITIAL_BACKOFF_NANOS;
         while (!pending.isEmpty()) {
             pending.forEach(Read::send);
             pending.forEach(Read::receive);
@@ -516,10 +493,9 @@ public final class ReadExecutor<K, V> {
             loadMissing(pending);
             for (Read read : pending) {
                 if (read.state.nextStep() == ReadState.Step.AWAIT_OTHER_LOAD) {
-                    read.awaitOtherLoad(backoffNanos, true);
+                    read.awaitOtherLoad(true);
                 }
             }
-            backoffNanos = Math.min(2 * backoffNanos, MAX_BACKOFF_NANOS);
         }
     }
 
@@ -528,16 +504,15 @@ public final class ReadExecutor<K, V> {
             return read.tryCompleteAsStale();
         }
         String payload = String.valueOf(read.state.payload());
-        try {
-            read.value = Payload.decodeVerified(payload, read.fingerprint(), read.keyspace.codec(spec));
-        } catch (RuntimeException e) {
-            read.state = read.state.rejectHit(); // of another key, or of another release of the application
+        Keyspace stored = read.keyspace.forStoredLabel(Payload.labelIn(payload));
+        if (stored == null || !read.tryDecode(stored, payload)) {
+            read.state = read.state.rejectHit();
             return false;
         }
         // Long.MAX_VALUE means that the read ran no load.
         costMonitor.recordRead(read.valueKey, read.startNanos, read.missed, Long.MAX_VALUE);
         hits.increment();
-        hitListener.onHit(read.keyspace, read.key, payload);
+        hitListener.onHit(stored, read.key, payload);
         return true;
     }
 
@@ -554,6 +529,7 @@ public final class ReadExecutor<K, V> {
         BitSet free = gate.findFreeLocks(lockIds);
         for (Read read : pending) {
             if (read.state.nextStep() == ReadState.Step.CHECK_LOCKS) {
+                read.tokens.awaitAll();
                 read.state = read.state.afterLockCheck(read.lockIds().allMatch(free::get));
                 if (read.state.nextStep() == ReadState.Step.LOAD_UNCACHED) {
                     read.releaseClaim();
@@ -576,12 +552,15 @@ public final class ReadExecutor<K, V> {
                 Read read = missing.get(0);
                 // A cached value must come from a load that began after the lock check.
                 LoadExecutor.LoadResult<String> load = loads.load(
-                        read.key, read.isHeld() ? timeAndRandom.nanoClock().getAsLong() : read.startNanos);
+                        read.key,
+                        read.isHeld() ? timeAndRandom.nanoClock().getAsLong() : read.startNanos,
+                        read.keyspace.verifier());
                 read.onLoaded(load.payload(), load);
             } else {
                 Set<K> keys = new LinkedHashSet<>();
                 missing.forEach(read -> keys.add(read.key));
-                LoadExecutor.LoadResult<Map<K, String>> load = loads.loadAll(keys);
+                LoadExecutor.LoadResult<Map<K, String>> load =
+                        loads.loadAll(keys, missing.get(0).keyspace.verifier());
                 missing.forEach(
                         read -> read.onLoaded(String.valueOf(load.payload().get(read.key)), load));
             }

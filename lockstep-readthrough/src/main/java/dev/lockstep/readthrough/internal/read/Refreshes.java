@@ -1,16 +1,20 @@
 package dev.lockstep.readthrough.internal.read;
 
 import dev.lockstep.readthrough.CacheSpec;
+import dev.lockstep.readthrough.internal.format.EntryFormat;
 import dev.lockstep.readthrough.internal.format.KeyText;
 import dev.lockstep.readthrough.internal.format.Payload;
 import dev.lockstep.readthrough.internal.protocol.Gate;
 import dev.lockstep.readthrough.internal.protocol.GateState;
 import dev.lockstep.readthrough.internal.protocol.ReadState;
 import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.LoadVerifier;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
+import dev.lockstep.readthrough.internal.sql.StatementLog;
 import dev.lockstep.readthrough.internal.support.CacheConfig;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
@@ -112,29 +116,42 @@ public final class Refreshes<K, V> {
         }
         // Passing the current time prevents sharing a load that began before the value was marked.
         LoadExecutor.LoadResult<String> loaded =
-                loads.load(key, timeAndRandom.nanoClock().getAsLong());
-        if (!loaded.cacheable()) {
+                loads.load(key, timeAndRandom.nanoClock().getAsLong(), keyspace.verifier());
+        String oldEntry = String.valueOf(readState.expectedEntry());
+        String oldPayload = oldEntry.substring(EntryFormat.header(oldEntry).length());
+        if (!loaded.cacheable() || !needsSameTokens(keyspace, oldPayload, loaded.statements())) {
             return;
         }
         V value = Payload.decode(loaded.payload(), spec.codec());
         // A value lists further Redis tokens whose deletion invalidates it, such as one for its database row. Keep
         // those from before the load, so that a deletion during the load counts.
-        String fingerprint = text.fingerprint() + Payload.parentTokensIn(String.valueOf(readState.payload()));
+        String fingerprint = keyspace.fingerprintOf(text) + Payload.parentTokensIn(oldPayload);
         ExpiringPayload expiring =
                 ExpiringPayload.of(Payload.withFingerprint(loaded.payload(), fingerprint, value), spec, timeAndRandom);
         readState = readState.afterLoad(expiring.payload());
-        if (expiring.ttlMillis() > 0) {
-            // Some values are usable only while a second key exists, which detects deletions by Lockstep's first
-            // release. Give it the same TTL.
-            legacyGuard.extendTtl(legacyGuard.guardKeyFor(keyspace, key, text), expiring.ttlMillis());
-            entries.extendRowTokens(keyspace, expiring.ttlMillis());
-            entries.compareAndSet(valueKey.key(), readState.expectedEntry(), readState.newEntry(), expiring.ttlMillis())
-                    .toCompletableFuture()
-                    .join();
-        } else {
-            entries.compareAndDelete(valueKey.key(), String.valueOf(readState.expectedEntry()));
-        }
+        new EntryWriter(entries, legacyGuard)
+                .store(
+                        keyspace,
+                        valueKey,
+                        legacyGuard.guardKeyFor(keyspace, key, text),
+                        readState,
+                        expiring.ttlMillis())
+                .toCompletableFuture()
+                .join();
         refreshCount.increment();
+    }
+
+    /** A refresh has only the tokens of the old value. */
+    private static boolean needsSameTokens(Keyspace keyspace, String oldPayload, @Nullable StatementLog statements) {
+        LoadVerifier verifier = keyspace.verifier();
+        String label = Payload.labelIn(oldPayload);
+        return verifier == null
+                || (statements != null
+                        && Objects.equals(label, keyspace.label())
+                        && Objects.equals(
+                                label,
+                                verifier.verify(statements, keyspace.parentTokens()::contains)
+                                        .label()));
     }
 
     /**

@@ -66,12 +66,23 @@ public final class StaleValues<V> {
                         read(generationKey, last),
                         (value, generation) -> StaleIfError.payload(start, value, generation));
         CompletableFuture<@Nullable String> fingerprint = fingerprintOf(keyspace, keyText, last);
-        return () -> decode(keyspace, payload.join(), fingerprint.join(), last);
+        return () -> {
+            String found = payload.join();
+            Keyspace stored = found == null ? null : keyspace.forStoredLabel(Payload.labelIn(found));
+            return found == null || stored == null
+                    ? null
+                    : decode(
+                            stored,
+                            found,
+                            (stored == keyspace ? fingerprint : fingerprintOf(stored, keyText, last)).join(),
+                            last);
+        };
     }
 
     /** Completes with null if a token of a parent is missing or invalid. */
     private CompletableFuture<@Nullable String> fingerprintOf(Keyspace keyspace, KeyText keyText, GateSnapshot last) {
-        CompletableFuture<@Nullable String> fingerprint = CompletableFuture.completedFuture(keyText.fingerprint());
+        CompletableFuture<@Nullable String> fingerprint =
+                CompletableFuture.completedFuture(keyspace.fingerprintOf(keyText));
         for (ParentToken parent : keyspace.parentTokens()) {
             SlotEpoch epoch = last.state().epochAt(parent.key().slot());
             fingerprint = fingerprint.thenCombine(
@@ -92,8 +103,8 @@ public final class StaleValues<V> {
     }
 
     private @Nullable LookupResult<V> decode(
-            Keyspace keyspace, @Nullable String payload, @Nullable String fingerprint, GateSnapshot last) {
-        if (payload == null || fingerprint == null) {
+            Keyspace keyspace, String payload, @Nullable String fingerprint, GateSnapshot last) {
+        if (fingerprint == null) {
             return null;
         }
         V value;

@@ -4,6 +4,7 @@ import dev.lockstep.readthrough.Namespace;
 import dev.lockstep.readthrough.ValueCodec;
 import dev.lockstep.readthrough.internal.format.Digest;
 import dev.lockstep.readthrough.internal.format.KeyText;
+import dev.lockstep.readthrough.internal.format.Payload;
 import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
 import dev.lockstep.readthrough.internal.support.CacheConfig;
 import java.util.ArrayList;
@@ -43,6 +44,12 @@ public final class Keyspace {
     /** Overrides the cache's codec, unless null. */
     private final @Nullable ValueCodec<?> codec;
 
+    /** Names the tokens of one entry, which only a verifier can tell. */
+    private record Labeling(String label, LoadVerifier verifier) {}
+
+    /** Null unless loads are verified. */
+    private final @Nullable Labeling labeling;
+
     /** Filled lazily. A race is harmless, since the elements are immutable. */
     private final @Nullable RedisKey[] generationKeys = new RedisKey[GENERATION_KEY_COUNT];
 
@@ -51,7 +58,7 @@ public final class Keyspace {
     }
 
     public Keyspace(String cacheName, String namespace, GenerationPolicy generationPolicy) {
-        this(cacheName, namespace, generationPolicy, "", List.of(), List.of(), null);
+        this(cacheName, namespace, generationPolicy, "", List.of(), List.of(), null, null);
     }
 
     private Keyspace(
@@ -61,8 +68,10 @@ public final class Keyspace {
             String variantFingerprint,
             List<Keyspace> parents,
             List<ParentToken> parentTokens,
-            @Nullable ValueCodec<?> codec) {
+            @Nullable ValueCodec<?> codec,
+            @Nullable Labeling labeling) {
         this.codec = codec;
+        this.labeling = labeling;
         this.cacheName = cacheName;
         this.namespace = namespace;
         this.generationPolicy = generationPolicy;
@@ -86,7 +95,8 @@ public final class Keyspace {
                 other.variant().isEmpty() ? "" : Digest.of(other.variant()),
                 otherParents,
                 tokensOf(otherParents, Keyspace::generationPolicy),
-                codec);
+                codec,
+                null);
     }
 
     /**
@@ -95,21 +105,56 @@ public final class Keyspace {
      * @param policy replaces that of this namespace and of its parents
      */
     public Keyspace withFollowerTokens(List<ParentToken> tokens, GenerationPolicy policy) {
+        return withTokens(tokens, policy, null);
+    }
+
+    /** As {@link #withFollowerTokens}, for an entry whose label names these tokens. */
+    public Keyspace withLabeledTokens(
+            List<ParentToken> tokens, GenerationPolicy policy, String label, LoadVerifier verifier) {
+        return withTokens(tokens, policy, new Labeling(label, verifier));
+    }
+
+    private Keyspace withTokens(List<ParentToken> tokens, GenerationPolicy policy, @Nullable Labeling newLabeling) {
         List<ParentToken> allTokens = tokensOf(parents, parent -> policy);
         allTokens.addAll(tokens);
         // Readers without parents ignore the tokens in a value, so another variant hides these values from them.
-        return new Keyspace(cacheName, namespace, policy, variantFingerprint + "F", parents, allTokens, codec);
+        return new Keyspace(
+                cacheName, namespace, policy, variantFingerprint + "F", parents, allTokens, codec, newLabeling);
     }
 
     private static List<ParentToken> tokensOf(List<Keyspace> parents, Function<Keyspace, GenerationPolicy> policy) {
         List<ParentToken> tokens = new ArrayList<>();
-        parents.forEach(
-                parent -> tokens.add(new ParentToken(parent.generationKeyForChildren(), policy.apply(parent), false)));
+        parents.forEach(parent -> tokens.add(
+                new ParentToken(parent.generationKeyForChildren(), policy.apply(parent), ParentToken.Kind.CACHE)));
         return tokens;
     }
 
     public Keyspace withCodec(ValueCodec<?> other) {
-        return new Keyspace(cacheName, namespace, generationPolicy, variantFingerprint, parents, parentTokens, other);
+        return new Keyspace(
+                cacheName, namespace, generationPolicy, variantFingerprint, parents, parentTokens, other, labeling);
+    }
+
+    /** Null unless loads are verified. */
+    public @Nullable LoadVerifier verifier() {
+        return labeling == null ? null : labeling.verifier;
+    }
+
+    /** Null unless loads are verified. */
+    public @Nullable String label() {
+        return labeling == null ? null : labeling.label;
+    }
+
+    /** The keyspace with the tokens that a stored entry with this label must carry; null if the entry is unusable. */
+    public @Nullable Keyspace forStoredLabel(@Nullable String storedLabel) {
+        if (labeling == null || labeling.label.equals(storedLabel)) {
+            return this;
+        }
+        return storedLabel == null ? null : labeling.verifier.keyspaceOf(storedLabel);
+    }
+
+    /** The fingerprint of a key's entry, up to its parent tokens. */
+    public String fingerprintOf(KeyText key) {
+        return labeling == null ? key.fingerprint() : key.fingerprint() + Payload.encodeLabel(labeling.label);
     }
 
     /** The format of the values under these keys. */

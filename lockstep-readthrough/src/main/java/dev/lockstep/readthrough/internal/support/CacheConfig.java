@@ -39,8 +39,20 @@ public record CacheConfig<V>(
     /** The size of the near cache, and its lease: how long it may still serve a key that was deleted in Redis. */
     public record NearSpec(long maxEntries, Duration lease) {}
 
-    /** Which tables the cache follows, and for how long it may show an old value. */
-    public record FollowSpec(List<Rule> rules, Duration bound) {}
+    /**
+     * Which tables the cache follows, and for how long it may show an old value.
+     *
+     * @param rules empty for {@code auto}
+     */
+    public record FollowSpec(List<Rule> rules, Duration bound) {
+        public boolean isAuto() {
+            return rules.isEmpty();
+        }
+
+        public String describeRules() {
+            return isAuto() ? "auto" : rules.toString();
+        }
+    }
 
     /** The TTL of a claim, the placeholder that a reader sets at a key while it loads. Slow loads renew it. */
     public long claimTtlMillis() {

@@ -65,7 +65,7 @@ class LoadExecutorIT {
                     (connection, key) -> key + " " + connection.getAutoCommit(),
                     new ConnectionChecks(() -> null, System::nanoTime),
                     System::nanoTime);
-            assertThat(loads.load(1, 0).payload()).isEqualTo("=1 true");
+            assertThat(loads.load(1, 0, null).payload()).isEqualTo("=1 true");
             try (Connection after = other.getConnection()) {
                 assertThat(after.getAutoCommit()).isFalse();
             }
@@ -86,8 +86,10 @@ class LoadExecutorIT {
                 (connection, key) -> begun.incrementAndGet() == 1 ? first.get(1, TimeUnit.MINUTES) : "second",
                 new ConnectionChecks(() -> primary, System::nanoTime),
                 () -> 1);
-        FutureTask<String> loading = new FutureTask<>(() -> loads.load(1, 0).payload());
-        FutureTask<String> waiting = new FutureTask<>(() -> loads.load(1, 0).payload());
+        FutureTask<String> loading =
+                new FutureTask<>(() -> loads.load(1, 0, null).payload());
+        FutureTask<String> waiting =
+                new FutureTask<>(() -> loads.load(1, 0, null).payload());
         Thread waiter = new Thread(waiting);
 
         new Thread(loading).start();
@@ -108,7 +110,7 @@ class LoadExecutorIT {
             connection.createStatement().execute("insert into item values (" + key + ")");
             return "found";
         });
-        assertThat(loads.load(1, 0).payload()).isEqualTo("=found");
+        assertThat(loads.load(1, 0, null).payload()).isEqualTo("=found");
         try (Connection after = pool.getConnection();
                 var rows = after.createStatement().executeQuery("select count(*) from item")) {
             rows.next();
@@ -122,14 +124,14 @@ class LoadExecutorIT {
         assertThatThrownBy(() -> loads((connection, key) -> {
                             throw new SQLException("no such column");
                         })
-                        .load(1, 0))
+                        .load(1, 0, null))
                 .isInstanceOf(LoadException.class)
                 .hasMessageContaining("no such column");
         RuntimeException own = new IllegalStateException("not today");
         assertThatThrownBy(() -> loads((connection, key) -> {
                             throw own;
                         })
-                        .loadAll(Set.of(1, 2)))
+                        .loadAll(Set.of(1, 2), null))
                 .isSameAs(own);
         assertThat(pool.getHikariPoolMXBean().getActiveConnections()).isZero();
     }

@@ -145,8 +145,13 @@ public final class DatabaseCache implements Cache {
             opened.readThrough().recordUncachedLoad();
             return null;
         }
-        ReadThrough<Object, Object> readThrough =
-                keyResolver.get().view(opened.readThrough(), key, call == null ? null : call.method());
+        ReadThrough<Object, Object> readThrough = keyResolver
+                .get()
+                .view(
+                        opened.readThrough(),
+                        key,
+                        call == null ? null : call.method(),
+                        call == null ? null : call.arguments());
         Object structuredKey = key.structured();
 
         // peek() reads without claiming the key (reserving the right to fill it). Use it if no cacheable put can

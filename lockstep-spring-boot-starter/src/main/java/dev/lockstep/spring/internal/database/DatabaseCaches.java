@@ -103,7 +103,7 @@ public final class DatabaseCaches
     private @Nullable FollowedMethods followedMethods(String pattern, Named settings) {
         List<FollowRule> rules;
         try {
-            rules = settings.follow().isEmpty() || settings.database() == Level.PREPARE
+            rules = settings.follow().isEmpty() || settings.followsAuto() || settings.database() == Level.PREPARE
                     ? List.of()
                     : FollowRule.parse(String.join(",", settings.follow()));
         } catch (IllegalArgumentException e) {
@@ -195,6 +195,10 @@ public final class DatabaseCaches
                 ineffective.put(property + ".stale-if-error", "only the hits of a never-older cache need the database");
             }
         });
+        if (!properties.follow().tables().isEmpty()
+                && properties.cache().values().stream().noneMatch(Named::followsAuto)) {
+            ineffective.put("lockstep.follow.tables", "no cache has follow=auto");
+        }
         return ineffective;
     }
 
@@ -207,6 +211,10 @@ public final class DatabaseCaches
                         "cache " + group.pattern,
                         (patternsWithoutAnnotation.contains(group.pattern) ? "no annotation names it; " : "")
                                 + group.opener.describeFollowStatus());
+                group.opener
+                        .plans()
+                        .forEach((method, plan) -> details.put(
+                                "cache " + group.pattern + " in " + (method.isEmpty() ? "Cache.get" : method), plan));
             }
             group.unstoredLoads
                     .describe()

@@ -193,6 +193,14 @@ public final class FollowedMethods {
         return first.stream().filter(second::contains).toList();
     }
 
+    /** Such as {@code Prices.of(int)}. */
+    public static String nameOf(Method method) {
+        return method.getDeclaringClass().getSimpleName() + "." + method.getName()
+                + Stream.of(method.getParameterTypes())
+                        .map(Class::getSimpleName)
+                        .collect(Collectors.joining(", ", "(", ")"));
+    }
+
     /** What evicts the values of each method, for the configuration report. */
     public Map<String, String> describe() {
         Map<String, String> descriptions = new TreeMap<>();
@@ -204,10 +212,7 @@ public final class FollowedMethods {
                             applicable.stream().noneMatch(rule -> rule.table().equals(table)))
                     .map(table -> "any change of " + table);
             descriptions.put(
-                    method.getDeclaringClass().getSimpleName() + "." + method.getName()
-                            + Stream.of(method.getParameterTypes())
-                                    .map(Class::getSimpleName)
-                                    .collect(Collectors.joining(", ", "(", ")")),
+                    nameOf(method),
                     Stream.concat(applicable.stream().map(FollowRule::text), wholeTables)
                             .collect(Collectors.joining(" and ", "follows ", "")));
         });

@@ -4,13 +4,16 @@ import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.FillOnPut;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
+import dev.lockstep.spring.internal.BeanMethod;
 import dev.lockstep.spring.internal.CacheDefinition;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.ExtendedManagers;
 import dev.lockstep.spring.internal.follow.FollowedMethods;
+import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -36,6 +39,7 @@ public final class CacheGroup {
     public final @Nullable FollowedMethods followedMethods;
 
     private final ExtendedManagers managers;
+    private final Map<Method, String> namesByMethod = new ConcurrentHashMap<>();
     private final Set<String> loggedTopics = ConcurrentHashMap.newKeySet();
     private final SingletonSupplier<KeyResolver> rootResolver = SingletonSupplier.of(this::createRootResolver);
     private volatile Set<String> startupPrefixes = Set.of();
@@ -154,6 +158,11 @@ public final class CacheGroup {
     /** Whether this is the prefix that one of the group's caches has without a tenant. */
     public boolean isStartupPrefix(String prefix) {
         return startupPrefixes.contains(prefix);
+    }
+
+    /** The name of a cached method in plans and messages. */
+    String nameOf(BeanMethod caller) {
+        return namesByMethod.computeIfAbsent(caller.method(), any -> FollowedMethods.nameOf(caller.implementation()));
     }
 
     /** True once per topic, for all caches of the group together. */

@@ -2,6 +2,7 @@ package dev.lockstep.spring.internal.group;
 
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
@@ -84,6 +85,12 @@ public final class CacheOpener {
         return opened == null
                 ? "not open, since its database was away"
                 : opened.readThrough().followStatus().map(String::valueOf).orElse("follows no log on prepare");
+    }
+
+    /** What the values of each method depend on, as far as their loads have shown. */
+    public Map<String, String> plans() {
+        OpenCache cache = opened;
+        return cache == null ? Map.of() : cache.readThrough().plans();
     }
 
     /** Completes when the cache is open, or this attempt has failed. */

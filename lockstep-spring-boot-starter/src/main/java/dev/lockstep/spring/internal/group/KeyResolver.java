@@ -165,8 +165,16 @@ public final class KeyResolver {
 
     /** The view in which to read a key. The caller is null if the application uses the cache directly. */
     public ReadThrough<Object, Object> view(
-            ReadThrough<Object, Object> readThrough, ResolvedKey key, @Nullable BeanMethod caller) {
+            ReadThrough<Object, Object> readThrough,
+            ResolvedKey key,
+            @Nullable BeanMethod caller,
+            @Nullable Object @Nullable [] arguments) {
         ReadThrough<Object, Object> view = view(readThrough, key.namespace());
+        if (!group.settings.follow().isEmpty()) {
+            view = caller == null || arguments == null
+                    ? view.calledBy("", List.of(key.columnValues()))
+                    : view.calledBy(group.nameOf(caller), Arrays.asList(arguments));
+        }
         if (group.isStartupPrefix(key.prefix())) {
             view = view.fromDefaultSchema();
         }

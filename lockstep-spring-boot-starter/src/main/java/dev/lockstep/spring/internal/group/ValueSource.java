@@ -38,6 +38,11 @@ public interface ValueSource extends AutoCloseable {
         return List.of();
     }
 
+    /** Whether loads see the statements of the connection that Spring has bound to this thread; true if there is none. */
+    default boolean recordsBoundConnection() {
+        return true;
+    }
+
     /** Whether this thread holds a pooled connection that other threads may be waiting for. */
     default boolean holdsConnection() {
         return boundConnection() != null || !unwatchedConnections().isEmpty() || FirstLevelCaches.holdsJpaConnection();

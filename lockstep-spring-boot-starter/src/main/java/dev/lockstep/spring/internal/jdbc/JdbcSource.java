@@ -74,6 +74,9 @@ public final class JdbcSource implements ValueSource {
     private final boolean jta;
     private final ExternalTransactions externalTransactions = new ExternalTransactions(this);
 
+    /** Whether a cache has {@code follow=auto}. Its loads may use any connection that their thread holds already. */
+    private volatile boolean recordsAllConnections;
+
     /** @param jta whether a connection may already be in a transaction when the pool hands it out */
     JdbcSource(DataSource dataSource, CachedDatabase cachedDatabase, boolean jta) throws SQLException {
         this.jta = jta;
@@ -200,7 +203,7 @@ public final class JdbcSource implements ValueSource {
         }
         Connection connection = DataSourceUtils.getConnection(bound);
         try {
-            return test.test(connection);
+            return test.test(RecordedConnection.unwrap(connection));
         } finally {
             DataSourceUtils.releaseConnection(connection, bound);
         }
@@ -292,6 +295,28 @@ public final class JdbcSource implements ValueSource {
      * read/write-splitting database proxy all connections are watched, since a later load may use them.
      */
     Connection acquire(ConnectionSupplier pool) throws Throwable {
+        Connection connection = acquireChecked(pool);
+        return recordsAllConnections || !PendingLoad.verifiedLoads().isEmpty()
+                ? RecordedConnection.wrap(connection, this)
+                : connection;
+    }
+
+    void recordAllConnections() {
+        recordsAllConnections = true;
+    }
+
+    @Override
+    public boolean recordsBoundConnection() {
+        DataSource bound = routes.boundDataSource();
+        if (bound == null) {
+            return true;
+        }
+        Connection connection = DataSourceUtils.getConnection(bound);
+        DataSourceUtils.releaseConnection(connection, bound);
+        return RecordedConnection.unwrap(connection) != connection;
+    }
+
+    private Connection acquireChecked(ConnectionSupplier pool) throws Throwable {
         PrimaryCheck check = currentCheck();
         boolean inRouterTransaction = ExternalTransactions.isRouterTransactionActive();
         while (true) {
@@ -388,7 +413,7 @@ public final class JdbcSource implements ValueSource {
         }
         Connection connection = DataSourceUtils.getConnection(bound);
         try {
-            return lockAndEvict(connection, changes);
+            return lockAndEvict(RecordedConnection.unwrap(connection), changes);
         } finally {
             DataSourceUtils.releaseConnection(connection, bound);
         }

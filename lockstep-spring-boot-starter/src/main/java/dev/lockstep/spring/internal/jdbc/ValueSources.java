@@ -95,6 +95,13 @@ public final class ValueSources implements AutoCloseable {
                 any -> CachedDatabase.of(lockstep(), any)
                         .followAs(followSettings.url(), followSettings.username(), followSettings.password())
                         .maxSlotWalBytes(followSettings.maxSlotWalSize().toBytes()));
+        if (group.settings.followsAuto()) {
+            try {
+                cachedDatabase.followTables(String.join(",", followSettings.tables()));
+            } catch (IllegalArgumentException e) {
+                throw new IllegalStateException("lockstep.follow.tables: " + e.getMessage(), e);
+            }
+        }
         if (level != Level.SOON_EQUAL) {
             requireSecondConnection(group, dataSource);
             // Fails if Redis reports no replication IDs, as with some proxies and managed services.
@@ -109,6 +116,9 @@ public final class ValueSources implements AutoCloseable {
         if (valueSource.supportsServerCheck() && valueSource instanceof JdbcSource jdbc) {
             // Proxy this database's connections from now on, to verify which server answers each load.
             beans.getBeanProvider(DataSourceWatcher.class).ifAvailable(watch -> watch.add(jdbc));
+            if (group.settings.followsAuto()) {
+                jdbc.recordAllConnections();
+            }
         }
         return valueSource;
     }

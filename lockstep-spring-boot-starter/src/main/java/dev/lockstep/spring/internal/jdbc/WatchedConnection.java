@@ -52,7 +52,7 @@ final class WatchedConnection implements InvocationHandler {
         return proxy(connection, Connection.class, new WatchedConnection(connection, source, enlisted));
     }
 
-    private static <T> T proxy(T target, Class<T> interfaceType, InvocationHandler handler) {
+    static <T> T proxy(T target, Class<T> interfaceType, InvocationHandler handler) {
         Class<?> type = target.getClass();
         Object watched = Proxy.newProxyInstance(type.getClassLoader(), INTERFACES.get(type), handler);
         return interfaceType.isInstance(watched) ? interfaceType.cast(watched) : target;

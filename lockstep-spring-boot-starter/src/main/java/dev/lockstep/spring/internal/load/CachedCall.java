@@ -222,8 +222,7 @@ public final class CachedCall {
         return method;
     }
 
-    @Nullable
-    Object[] arguments() {
+    public @Nullable Object[] arguments() {
         return arguments;
     }
 

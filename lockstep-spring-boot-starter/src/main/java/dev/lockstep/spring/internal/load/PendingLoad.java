@@ -9,6 +9,7 @@ import dev.lockstep.spring.internal.group.ValueSource;
 import dev.lockstep.spring.internal.key.ResolvedKey;
 import dev.lockstep.spring.internal.orm.FirstLevelCaches;
 import java.sql.Connection;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.IdentityHashMap;
@@ -42,6 +43,9 @@ public final class PendingLoad {
     private static final Logger log = LoggerFactory.getLogger(PendingLoad.class);
 
     private static final int MAX_NESTED_RESULTS = 10_000;
+
+    /** The load whose value this thread is encoding. A serializer may run queries for lazy associations. */
+    private static final ThreadLocal<@Nullable PendingLoad> ENCODING = new ThreadLocal<>();
 
     final LoadTarget cache;
     final ResolvedKey key;
@@ -117,6 +121,28 @@ public final class PendingLoad {
         } else {
             usedOldEntity = FirstLevelCaches.watchOldEntities(call.arguments());
         }
+    }
+
+    /** The loads of this thread whose statements decide what their values depend on. */
+    public static List<PendingLoad> verifiedLoads() {
+        List<PendingLoad> loads = new ArrayList<>(0);
+        CachedCall.forEachLoad(loads::add);
+        PendingLoad encoding = ENCODING.get();
+        if (encoding != null) {
+            loads.add(encoding);
+        }
+        loads.removeIf(load -> !load.lookup.isVerified());
+        return loads;
+    }
+
+    /** Returns a view of the connection whose statements count for this load. */
+    public Connection observe(Connection connection) {
+        return lookup.observe(connection);
+    }
+
+    /** @param reason completes the sentence "A load …" */
+    public void markUnobserved(String reason) {
+        lookup.markUnobserved(reason);
     }
 
     /** Keeps the value from being cached. The first reason counts. */
@@ -201,6 +227,7 @@ public final class PendingLoad {
     /** Records a connection whose statements cannot be seen. */
     public void onUnwatchedConnection() {
         usedUnwatched = true;
+        markUnobserved("used a second pool of the same database. Query the cache's DataSource");
         rejectUnless(!cache.group().settings.strict(), Reason.UNOBSERVED);
     }
 
@@ -363,6 +390,10 @@ public final class PendingLoad {
     private void checkCallersContext() {
         if (hadBoundConnection || (source.supportsServerCheck() && source.boundConnection() != null)) {
             onChecked(source.mayCacheFromBound(connections.check, hadBoundConnection));
+            if (lookup.isVerified() && !source.recordsBoundConnection()) {
+                markUnobserved(
+                        "ran in a transaction whose connection Lockstep does not see. Let the transaction manager use the DataSource itself");
+            }
         } else if (anyConnectionChecked) {
             rejectUnless(
                     !(cache.group().settings.strict() && source.isInUnrelatedTransaction()), Reason.OTHER_DATABASE);
@@ -378,7 +409,9 @@ public final class PendingLoad {
 
     private boolean mayCacheUnobservedLoad() {
         boolean strict = cache.group().settings.strict();
-        if ((strict || source.supportsServerCheck()) && cache.group().shouldLog("unseen load")) {
+        // With follow=auto, the cache has its own warning.
+        if ((strict || (source.supportsServerCheck() && !cache.group().settings.followsAuto()))
+                && cache.group().shouldLog("unseen load")) {
             log.warn(
                     "Lockstep saw no query in a load of the cache {}, so it cannot tell whether the value is current. {} {}.strict=true."
                             + " To have a load checked, query on the calling thread, by JdbcTemplate, JPA, MyBatis or in a @Transactional method."
@@ -392,6 +425,7 @@ public final class PendingLoad {
 
     /** Caches the value if allowed, after the method has finished on another thread, whose queries could not be observed. */
     public void completeAsync(@Nullable Object value) {
+        markUnobserved("ended on another thread. Return the value instead of a future");
         usedOldEntity = null; // checked when the method returned; the session belongs to that thread
         rejectUnless(
                 rejection != null || (!source.routesReadsToReplicas() && mayCacheUnobservedLoad()), Reason.UNOBSERVED);
@@ -399,6 +433,8 @@ public final class PendingLoad {
     }
 
     private void finish(@Nullable Object value, boolean synchronizedLoad) {
+        PendingLoad outer = ENCODING.get();
+        ENCODING.set(this);
         try (lookup) {
             if (!lookup.mayFill()) {
                 return;
@@ -411,6 +447,8 @@ public final class PendingLoad {
             if (rejection == null) {
                 lookup.fill(value, cache.expiryOf(key, value, synchronizedLoad));
             }
+        } finally {
+            ENCODING.set(outer);
         }
     }
 

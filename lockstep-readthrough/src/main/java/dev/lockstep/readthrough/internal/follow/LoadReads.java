@@ -1,0 +1,129 @@
+package dev.lockstep.readthrough.internal.follow;
+
+import dev.lockstep.readthrough.internal.log.FollowedSchema;
+import dev.lockstep.readthrough.internal.log.FollowedSchema.KeyColumn;
+import dev.lockstep.readthrough.internal.log.FollowedSchema.Relation;
+import dev.lockstep.readthrough.internal.log.KeyKind;
+import dev.lockstep.readthrough.internal.sql.Query;
+import dev.lockstep.readthrough.internal.sql.StatementLog;
+import dev.lockstep.readthrough.internal.sql.StatementLog.Execution;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/** The followed tables and rows that the statements of one load have read. */
+final class LoadReads {
+
+    /** A lookup of more keys depends on the whole table. */
+    static final int MAX_ROWS = 16;
+
+    private static final int UUID_BYTES = 16;
+
+    private static final String SEE_RULES = ". Rewrite it, or name its tables in rules instead of auto";
+
+    /**
+     * One read of a table.
+     *
+     * @param table a {@link Dependency}
+     * @param lookups sets of dependencies on rows, each of which covers the read by itself; the most selective first
+     */
+    record Read(String table, List<SortedSet<String>> lookups) {}
+
+    private final TableTokens tokens;
+    private final Set<Read> reads = new LinkedHashSet<>();
+    private final Set<Relation> expandedViews = new HashSet<>();
+    private @Nullable String problem;
+
+    LoadReads(StatementLog statements, TableTokens tokens) {
+        this.tokens = tokens;
+        problem = statements.gap();
+        statements.executions().forEach(execution -> add(execution, "ran a statement that "));
+        if (reads.isEmpty()) {
+            report(
+                    "ran no query that Lockstep saw. Query the database on the calling thread, by the loader's connection,"
+                            + " JdbcTemplate, JPA or MyBatis");
+        }
+    }
+
+    Collection<Read> reads() {
+        return reads;
+    }
+
+    /** Why the value may depend on more, as the end of the sentence "A load …"; null if the reads are complete. */
+    @Nullable
+    String problem() {
+        return problem;
+    }
+
+    private void report(String text) {
+        problem = problem == null ? text : problem;
+    }
+
+    private void add(Execution execution, String subject) {
+        Query query = execution.query();
+        String function = tokens.schema().storedFunctionIn(query);
+        if (query.problem() != null || function != null) {
+            report(subject + (function == null ? query.problem() : "calls " + function + "()") + SEE_RULES);
+        }
+        for (Query.TableRead read : query.reads()) {
+            Relation relation = tokens.schema().resolve(read, execution.searchPath());
+            FollowedSchema.Table table = relation.table();
+            Query view = relation.view();
+            if (table != null) {
+                reads.add(new Read(
+                        Dependency.ofTable(relation.name()), lookupsOf(relation.name(), table, read, execution)));
+            } else if (view == null) {
+                report("read " + relation.name() + ", which " + relation.problem());
+            } else if (expandedViews.add(relation)) {
+                // MariaDB and PostgreSQL qualify the tables of a view, and MySQL those of another schema.
+                add(
+                        new Execution(view, Map.of(), List.of(relation.schema())),
+                        "read the view " + relation.name() + ", which ");
+            }
+        }
+    }
+
+    private List<SortedSet<String>> lookupsOf(
+            String tableName, FollowedSchema.Table table, Query.TableRead read, Execution execution) {
+        List<SortedSet<String>> lookups = new ArrayList<>();
+        for (KeyColumn key : table.keyColumns()) {
+            String column = Dependency.ofColumn(tableName, key.name());
+            for (Query.Filter filter : read.filters()) {
+                List<Object> values = filter.column().equals(key.name()) && key.kind() == tokens.kindOf(column)
+                        ? execution.valuesOf(filter)
+                        : null;
+                SortedSet<String> rows = values == null ? null : rowsOf(column, key.kind(), values);
+                if (rows != null) {
+                    lookups.add(rows);
+                }
+            }
+        }
+        return lookups;
+    }
+
+    /** The dependencies on the rows in which a column equals one of these values; null if they are unknown or too many. */
+    static @Nullable SortedSet<String> rowsOf(String column, KeyKind kind, Collection<?> values) {
+        if (values.isEmpty() || values.size() > MAX_ROWS) {
+            return null;
+        }
+        SortedSet<String> rows = new TreeSet<>();
+        for (Object value : values) {
+            boolean isBinaryUuid =
+                    kind == KeyKind.BINARY_UUID && value instanceof byte[] bytes && bytes.length == UUID_BYTES;
+            String canonical = kind.canonicalize(isBinaryUuid ? HexFormat.of().formatHex((byte[]) value) : value);
+            if (canonical == null) {
+                return null;
+            }
+            rows.add(Dependency.ofRows(column, canonical));
+        }
+        return rows;
+    }
+}

@@ -1,0 +1,276 @@
+package dev.lockstep.readthrough.internal.follow;
+
+import dev.lockstep.readthrough.internal.follow.LoadReads.Read;
+import dev.lockstep.readthrough.internal.follow.Plan.Term;
+import dev.lockstep.readthrough.internal.log.FollowedSchema;
+import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
+import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.LoadVerifier;
+import dev.lockstep.readthrough.internal.redis.ParentToken;
+import dev.lockstep.readthrough.internal.sql.QueryCache;
+import dev.lockstep.readthrough.internal.sql.StatementLog;
+import dev.lockstep.readthrough.internal.support.CacheConfig;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Predicts and verifies the dependencies of one cache with {@code follow=auto}. Each method has a {@link Plan}, which learns from its own
+ * loads, and from the labels of the entries that other processes have stored. Thread-safe.
+ *
+ * <p>An entry carries only the tokens that its own load needed. So a rare branch of a method costs its other values no hits, and processes
+ * with different plans accept each other's entries.
+ */
+public final class Plans {
+
+    private static final Logger log = LoggerFactory.getLogger("dev.lockstep.readthrough.CachedDatabase");
+
+    /** Further methods share one plan. */
+    private static final int MAX_METHODS = 1_000;
+
+    /** Plans only widen, so the next load replaces one that is this old. */
+    private static final long PLAN_LIFETIME_NANOS = TimeUnit.HOURS.toNanos(1);
+
+    private final String cacheName;
+    private final FollowedCache followed;
+    private final QueryCache queries;
+    private final GenerationPolicy generationPolicy;
+    private final GenerationPolicy rowPolicy;
+    private final LongSupplier nanoClock;
+    private final Map<String, MethodState> statesByMethod = new ConcurrentHashMap<>();
+    private final Set<String> warnedMethods = ConcurrentHashMap.newKeySet();
+
+    public Plans(
+            String cacheName,
+            FollowedCache followed,
+            CacheConfig<?> config,
+            QueryCache queries,
+            LongSupplier nanoClock) {
+        this.queries = queries;
+        this.cacheName = cacheName;
+        this.followed = followed;
+        this.nanoClock = nanoClock;
+        generationPolicy = GenerationPolicy.forExpiry(config.expiryMillis());
+        rowPolicy = new GenerationPolicy("", config.maxLoadMillis());
+    }
+
+    /** What is known about a method under one schema. */
+    private final class MethodState {
+        final TableTokens tokens;
+        final int argumentCount;
+        volatile Plan plan = Plan.EMPTY;
+        volatile @Nullable String problem;
+        private long createdAtNanos = nanoClock.getAsLong();
+
+        MethodState(TableTokens tokens, int argumentCount) {
+            this.tokens = tokens;
+            this.argumentCount = argumentCount;
+        }
+
+        void learn(Collection<Term> terms) {
+            if (!plan.terms().containsAll(terms)) {
+                synchronized (this) {
+                    plan = plan.with(terms);
+                }
+            }
+        }
+
+        synchronized void onLoad(Collection<Term> terms, @Nullable String loadProblem) {
+            long nowNanos = nanoClock.getAsLong();
+            if (nowNanos - createdAtNanos > PLAN_LIFETIME_NANOS) {
+                createdAtNanos = nowNanos;
+                plan = Plan.EMPTY;
+                problem = null;
+            }
+            plan = plan.with(terms);
+            problem = loadProblem == null ? problem : loadProblem;
+        }
+
+        String describe() {
+            String tables = plan.describe(argumentCount, tokens);
+            String bounded = "lives at most the bound" + (problem == null ? "" : ", since a load " + problem);
+            if (!plan.terms().contains(Term.of(Dependency.BOUND))) {
+                return "follows " + tables;
+            }
+            return tables.isEmpty() ? bounded : "follows " + tables + ", and " + bounded;
+        }
+    }
+
+    /**
+     * Returns the keyspace with the predicted tokens of a call.
+     *
+     * @param method empty if the caller has not named one
+     */
+    public Keyspace keyspaceFor(Keyspace keyspace, String method, List<?> arguments, Object key) {
+        List<@Nullable Object> inputs = new ArrayList<>(arguments);
+        inputs.add(key);
+        TableTokens tokens = (TableTokens) followed.tokens();
+        String name = statesByMethod.containsKey(method) || statesByMethod.size() < MAX_METHODS ? method : "";
+        MethodState state = statesByMethod.get(name);
+        if (state == null || state.tokens != tokens) {
+            state = new MethodState(tokens, arguments.size());
+            statesByMethod.put(name, state);
+        }
+        Call call = new Call(keyspace, name, state, inputs);
+        return Objects.requireNonNull(call.keyspaceOf(state.plan.predict(inputs, tokens)));
+    }
+
+    /** The plan of each method that this process has called. */
+    public Map<String, String> describe() {
+        Map<String, String> descriptions = new TreeMap<>();
+        statesByMethod.forEach((method, state) -> {
+            if (!state.plan.terms().isEmpty()) {
+                descriptions.put(method, state.describe());
+            }
+        });
+        return descriptions;
+    }
+
+    /** The verification of one read. */
+    private final class Call implements LoadVerifier {
+        private final Keyspace keyspace;
+        private final String method;
+        private final MethodState state;
+        private final TableTokens tokens;
+        private final List<?> inputs;
+
+        Call(Keyspace keyspace, String method, MethodState state, List<?> inputs) {
+            this.keyspace = keyspace;
+            this.method = method;
+            this.state = state;
+            this.inputs = inputs;
+            tokens = state.tokens;
+        }
+
+        @Nullable
+        Keyspace keyspaceOf(Collection<String> dependencies) {
+            List<ParentToken> all = tokens.tokensOf(dependencies, rowPolicy);
+            return all == null
+                    ? null
+                    : keyspace.withLabeledTokens(all, generationPolicy, String.join(",", dependencies), this);
+        }
+
+        @Override
+        public @Nullable Keyspace keyspaceOf(String label) {
+            List<String> dependencies = List.of(label.split(",", -1));
+            Keyspace stored = keyspaceOf(dependencies);
+            if (stored != null) {
+                state.learn(termsOf(dependencies));
+            }
+            return stored;
+        }
+
+        /** Omits the rows whose values this call does not have, as when another method has stored the entry. */
+        private List<Term> termsOf(List<String> dependencies) {
+            List<Term> terms = new ArrayList<>();
+            Map<String, Set<String>> rowsByColumn = new LinkedHashMap<>();
+            SortedSet<String> predicted = state.plan.predict(inputs, tokens);
+            for (String dependency : dependencies) {
+                String column = Dependency.columnOf(dependency);
+                if (column != null) {
+                    rowsByColumn.computeIfAbsent(column, any -> new HashSet<>()).add(dependency);
+                } else if (!dependency.equals(Dependency.ANY_TABLE)) {
+                    terms.add(Term.of(dependency));
+                }
+            }
+            rowsByColumn.values().removeIf(predicted::containsAll);
+            rowsByColumn.forEach((column, rows) -> {
+                Term list = Plan.findTerm(column, rows, inputs, tokens);
+                if (list == null) {
+                    rows.forEach(row -> terms.add(Plan.findTerm(column, Set.of(row), inputs, tokens)));
+                } else {
+                    terms.add(list);
+                }
+            });
+            terms.removeIf(Objects::isNull);
+            return terms;
+        }
+
+        @Override
+        public List<ParentToken> fallbackTokens() {
+            return tokens.fallbackTokens();
+        }
+
+        @Override
+        public StatementLog newLog() {
+            return new StatementLog(queries, tokens.schema()::needsSearchPath);
+        }
+
+        @Override
+        public Keyspace verify(StatementLog statements, Predicate<ParentToken> isFetched) {
+            Predicate<Collection<String>> isCovered =
+                    dependencies -> Objects.requireNonNull(tokens.tokensOf(dependencies, rowPolicy)).stream()
+                            .allMatch(isFetched);
+            LoadReads load = new LoadReads(statements, tokens);
+            Map<Read, Term> termsByRead = new LinkedHashMap<>();
+            load.reads().forEach(read -> termsByRead.put(read, termFor(read)));
+            Set<Term> terms = new HashSet<>(termsByRead.values());
+            terms.removeIf(
+                    term -> term.input() >= 0 && termsByRead.containsValue(Term.of(Dependency.tableOf(term.name()))));
+
+            SortedSet<String> dependencies = new TreeSet<>();
+            for (Read read : load.reads()) {
+                List<Collection<String>> choices = new ArrayList<>(read.lookups());
+                choices.add(List.of(read.table()));
+                dependencies.addAll(
+                        choices.stream().filter(isCovered).findFirst().orElse(List.of(Dependency.ANY_TABLE)));
+            }
+            Set<String> chosen = Set.copyOf(dependencies);
+            dependencies.removeIf(
+                    rows -> Dependency.columnOf(rows) != null && chosen.contains(Dependency.tableOf(rows)));
+
+            String problem = load.problem();
+            if (problem != null) {
+                dependencies.add(Dependency.BOUND);
+                terms.add(Term.of(Dependency.BOUND));
+                warn(problem);
+            }
+            state.onLoad(terms, problem);
+            return Objects.requireNonNull(keyspaceOf(dependencies));
+        }
+
+        /** Prefers a term of the plan, since an argument may equal a column's value by chance. */
+        private Term termFor(Read read) {
+            for (SortedSet<String> rows : read.lookups()) {
+                Term term = state.plan.terms().stream()
+                        .filter(known -> known.input() >= 0
+                                && new Plan(Set.of(known))
+                                        .predict(inputs, tokens)
+                                        .equals(rows))
+                        .min(Comparator.comparingInt(Term::input))
+                        .orElseGet(() -> Plan.findTerm(
+                                Objects.requireNonNull(Dependency.columnOf(rows.first())), rows, inputs, tokens));
+                if (term != null) {
+                    return term;
+                }
+            }
+            return Term.of(read.table());
+        }
+
+        private void warn(String problem) {
+            if (tokens.schema() != FollowedSchema.UNKNOWN && warnedMethods.add(method)) {
+                log.warn(
+                        "Values of the cache {}{} live at most the bound, since a load {}",
+                        cacheName,
+                        method.isEmpty() ? "" : " from " + method,
+                        problem);
+            }
+        }
+    }
+}

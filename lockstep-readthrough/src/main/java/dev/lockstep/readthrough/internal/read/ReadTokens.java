@@ -1,0 +1,96 @@
+package dev.lockstep.readthrough.internal.read;
+
+import dev.lockstep.readthrough.internal.format.KeyText;
+import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.LoadVerifier;
+import dev.lockstep.readthrough.internal.redis.ParentToken;
+import dev.lockstep.readthrough.internal.sql.StatementLog;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/** The parent tokens that one read has fetched: of enclosing namespaces, and of tables and rows. Not thread-safe. */
+final class ReadTokens {
+
+    private final ParentGenerations generations;
+    private final Keyspace predicted;
+    private final Map<String, CompletableFuture<@Nullable String>> tokensByKey = new HashMap<>();
+
+    ReadTokens(ParentGenerations generations, Keyspace predicted) {
+        this.generations = generations;
+        this.predicted = predicted;
+    }
+
+    /** Begins an attempt: sends the commands for the predicted tokens. */
+    void fetchPredicted() {
+        tokensByKey.clear();
+        request(predicted.parentTokens());
+    }
+
+    private void request(List<ParentToken> tokens) {
+        for (ParentToken token : tokens) {
+            tokensByKey.computeIfAbsent(token.key().key(), any -> generations.currentGeneration(token));
+        }
+    }
+
+    /** Waits for the predicted tokens, and returns whether Redis has given all of them. */
+    boolean areAvailable() {
+        for (ParentToken token : predicted.parentTokens()) {
+            if (!isFetched(token)) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private boolean isFetched(ParentToken token) {
+        return valueOf(token) != null;
+    }
+
+    private @Nullable String valueOf(ParentToken token) {
+        CompletableFuture<@Nullable String> value = tokensByKey.get(token.key().key());
+        return value == null ? null : value.join();
+    }
+
+    /** The fingerprint that a stored entry must have; null if a token is unavailable. Takes a round trip if they were not predicted. */
+    @Nullable
+    String fetchFingerprint(Keyspace stored, KeyText key) {
+        if (stored != predicted) {
+            request(stored.parentTokens());
+        }
+        return fingerprint(stored, key);
+    }
+
+    /** Null if a token was not fetched. */
+    @Nullable
+    String fingerprint(Keyspace keyspace, KeyText key) {
+        String fingerprint = keyspace.fingerprintOf(key);
+        for (ParentToken token : keyspace.parentTokens()) {
+            fingerprint = ParentGenerations.append(fingerprint, valueOf(token));
+        }
+        return fingerprint;
+    }
+
+    /** Sends the commands for the tokens that only a load may need. */
+    void onMiss() {
+        LoadVerifier verifier = predicted.verifier();
+        if (verifier != null) {
+            request(verifier.fallbackTokens());
+        }
+    }
+
+    /** Call it before a load, since only older tokens cover that. */
+    void awaitAll() {
+        tokensByKey.values().forEach(CompletableFuture::join);
+    }
+
+    /** The keyspace in which to store the result of a load. */
+    Keyspace verify(@Nullable StatementLog statements) {
+        LoadVerifier verifier = predicted.verifier();
+        return verifier == null
+                ? predicted
+                : verifier.verify(statements == null ? verifier.newLog() : statements, this::isFetched);
+    }
+}
