@@ -58,14 +58,15 @@ public final class Lookup<V> implements AutoCloseable {
         return currentClaim != null && currentClaim.isHeld();
     }
 
-    /** Whether the cache has {@code follow("auto")}, and would keep a value that is loaded now. The load should then {@link #observe}. */
+    /** Whether the cache follows the log, and would keep a value that is loaded now. The load should then {@link #observe}. */
     public boolean isVerified() {
         return statements() != null;
     }
 
     /**
      * Returns a view of the connection for the load. With {@code follow("auto")}, the value then follows what its statements read. Without
-     * any observed statement, it lives at most the bound. For other caches this returns the connection itself.
+     * any observed statement, it lives at most the bound. With rules, the statements are checked against them. For other caches this returns
+     * the connection itself.
      */
     public Connection observe(Connection connection) {
         StatementLog statements = statements();

@@ -4,7 +4,9 @@ import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.View;
 import dev.lockstep.readthrough.internal.assembly.CacheComponents;
 import dev.lockstep.readthrough.internal.follow.FollowedCache;
-import dev.lockstep.readthrough.internal.follow.Plans;
+import dev.lockstep.readthrough.internal.follow.FollowerTokens.Entry;
+import dev.lockstep.readthrough.internal.follow.Planner;
+import dev.lockstep.readthrough.internal.follow.Planner.Call;
 import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
 import dev.lockstep.readthrough.internal.read.LoadExecutor;
 import dev.lockstep.readthrough.internal.read.LookupResult;
@@ -70,14 +72,10 @@ public final class ReadThrough<K, V> {
 
     private final @Nullable FollowedCache followed;
 
-    /** Null unless the cache has {@code follow("auto")}. */
-    private final @Nullable Plans plans;
+    /** Null unless the cache follows the log. */
+    private final @Nullable Planner planner;
 
-    /** The method whose results this view has. */
-    private record Call(String method, List<?> arguments) {
-        static final Call UNKNOWN = new Call("", List.of());
-    }
-
+    /** The call whose result this view has. */
     private final Call call;
 
     /** Null if any rule may apply. */
@@ -113,7 +111,7 @@ public final class ReadThrough<K, V> {
         changeCount = new LongAdder();
         namespacePolicy = components.namespacePolicy();
         followed = components.followed();
-        plans = components.plans();
+        planner = components.planner();
         call = Call.UNKNOWN;
         keyOrigin = null;
         readsDefaultSchema = false;
@@ -137,7 +135,7 @@ public final class ReadThrough<K, V> {
             Call call) {
         this.root = root;
         this.call = call;
-        plans = root.plans;
+        planner = root.planner;
         this.readsDefaultSchema = readsDefaultSchema;
         this.keyOrigin = keyOrigin;
         followed = root.followed;
@@ -218,30 +216,26 @@ public final class ReadThrough<K, V> {
     }
 
     /**
-     * What the values of a cache with {@code follow("auto")} depend on, as far as this process has seen, by {@linkplain #calledBy method}.
-     * The texts are for people, such as {@code follows category, product(id=#0)}. The empty name stands for calls without a method.
+     * What a followed cache has learned from the statements of its loads, by {@linkplain #calledBy method}; the empty name stands for calls
+     * without one. The texts are for people, such as {@code follows category, product(id=#0)}. A cache with rules lists only the methods
+     * whose statements suggest other rules.
      */
     public Map<String, String> plans() {
-        return plans == null ? Map.of() : plans.describe();
+        return planner == null ? Map.of() : planner.describe();
     }
 
     private Keyspace keyspaceOf(K key) {
-        if (plans != null) {
-            return plans.keyspaceFor(keyspace, call.method, call.arguments, key);
-        }
-        if (followed == null) {
+        if (planner == null) {
             return keyspace;
         }
         return keyOrigin == null
-                ? followed.ruleTokens().keyspaceFor(keyspace, key, keyspace.namespace(), key, null, readsDefaultSchema)
-                : followed.ruleTokens()
-                        .keyspaceFor(
-                                keyspace,
-                                key,
-                                keyOrigin.prefix,
-                                keyOrigin.columnValues.apply(key),
-                                keyOrigin.rules,
-                                readsDefaultSchema);
+                ? planner.keyspaceFor(
+                        new Entry(keyspace, key, keyspace.namespace(), key, readsDefaultSchema), call, null)
+                : planner.keyspaceFor(
+                        new Entry(
+                                keyspace, key, keyOrigin.prefix, keyOrigin.columnValues.apply(key), readsDefaultSchema),
+                        call,
+                        keyOrigin.rules);
     }
 
     /**

@@ -2,7 +2,7 @@ package dev.lockstep.readthrough.internal.assembly;
 
 import dev.lockstep.client.View;
 import dev.lockstep.readthrough.internal.follow.FollowedCache;
-import dev.lockstep.readthrough.internal.follow.Plans;
+import dev.lockstep.readthrough.internal.follow.Planner;
 import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
 import dev.lockstep.readthrough.internal.read.LoadExecutor;
 import dev.lockstep.readthrough.internal.read.NearValues;
@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param keyspace builds the Redis keys of the default namespace
  * @param namespacePolicy for further key prefixes, such as those of tenants. Null if the cache has a loader, which allows none
  * @param followed null unless the cache follows the database's log
- * @param plans null unless it has {@code follow=auto}
+ * @param planner likewise
  * @param near the in-process cache; null if there is none
  * @param invalidator invalidates keys before a commit; null if keys are deleted after the commit
  */
@@ -29,7 +29,7 @@ public record CacheComponents<K, V>(
         Keyspace keyspace,
         @Nullable GenerationPolicy namespacePolicy,
         @Nullable FollowedCache followed,
-        @Nullable Plans plans,
+        @Nullable Planner planner,
         ReadExecutor<K, V> reads,
         LoadExecutor<K, V> loads,
         Refreshes<K, V> refreshes,

@@ -7,7 +7,7 @@ import dev.lockstep.readthrough.Loader;
 import dev.lockstep.readthrough.internal.follow.ChangeLogSettings;
 import dev.lockstep.readthrough.internal.follow.FollowedCache;
 import dev.lockstep.readthrough.internal.follow.FollowerSupervisor;
-import dev.lockstep.readthrough.internal.follow.Plans;
+import dev.lockstep.readthrough.internal.follow.Planner;
 import dev.lockstep.readthrough.internal.follow.TokenKeeper;
 import dev.lockstep.readthrough.internal.format.Payload;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
@@ -125,9 +125,9 @@ public final class CacheFactory {
                         : GenerationPolicy.forStalenessBound(followSpec.bound()));
         FollowedCache followed =
                 followSpec == null || databaseGate == null ? null : follow(keyspace, spec, followSpec, databaseGate);
-        Plans plans = followed == null || databaseGate == null || !followed.isAuto()
+        Planner planner = followed == null || databaseGate == null
                 ? null
-                : new Plans(name, followed, spec, queriesOf(databaseGate), timeAndRandom.nanoClock());
+                : Planner.of(name, followed, spec, queriesOf(databaseGate), timeAndRandom.nanoClock());
         ReplicaLoadHandler replicaPolicy =
                 new ReplicaLoadHandler(name, spec, () -> clear(view, keyspace), timeAndRandom.nanoClock());
         LoadExecutor<K, V> loads = new LoadExecutor<>(
@@ -183,7 +183,7 @@ public final class CacheFactory {
                 keyspace,
                 loader == null ? GenerationPolicy.forExpiry(spec.expiryMillis()) : null,
                 followed,
-                plans,
+                planner,
                 reads,
                 loads,
                 refreshes,

@@ -119,7 +119,7 @@ public final class FollowedCache {
         return keyspace.generationPolicy().ttlMillis();
     }
 
-    public boolean isAuto() {
+    boolean isAuto() {
         return isAuto;
     }
 
@@ -129,11 +129,6 @@ public final class FollowedCache {
 
     Tokens tokens() {
         return tokens;
-    }
-
-    /** Only for a cache with rules of its own. */
-    public FollowerTokens ruleTokens() {
-        return (FollowerTokens) tokens;
     }
 
     /** Takes the catalog of a cache with {@code follow=auto}, and returns its tokens. */

@@ -21,6 +21,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -41,9 +43,20 @@ public final class FollowerTokens implements Tokens {
     /** A key that may mean more rows depends on the whole table. */
     private static final int MAX_ROW_TOKENS = 4;
 
-    private record KeyRule(String text, RowNamer namer) {}
+    /** @param index among the cache's rules, which have the same order in all processes */
+    record KeyRule(int index, Rule rule, String text, RowNamer namer) {}
 
     private record Table(ParentToken token, List<KeyRule> rules) {}
+
+    /**
+     * An entry of the cache.
+     *
+     * @param keyspace without the follower's tokens
+     * @param columnValues the key as the rules see it
+     * @param readsDefaultSchema whether the caller knows that the namespace is no tenant's
+     */
+    public record Entry(
+            Keyspace keyspace, Object key, String prefix, Object columnValues, boolean readsDefaultSchema) {}
 
     private final Keyspace root;
     private final String keyPrefix;
@@ -92,7 +105,8 @@ public final class FollowerTokens implements Tokens {
                                 name -> new Table(
                                         new ParentToken(tableKey(name), longLived, Kind.CACHE), new ArrayList<>()))
                         .rules
-                        .add(new KeyRule(rule.toString(), new RowNamer(rule, kinds.get(i), catalog.tenants())));
+                        .add(new KeyRule(
+                                i, rule, rule.toString(), new RowNamer(rule, kinds.get(i), catalog.tenants())));
             }
         }
     }
@@ -154,30 +168,44 @@ public final class FollowerTokens implements Tokens {
         return RedisKey.of(keyPrefix + ":~row:{" + root.namespace() + ":" + rowName + "}");
     }
 
+    /** The rules that name rows, by table. */
+    List<List<KeyRule>> keyRulesByTable() {
+        return tablesByName.values().stream().map(Table::rules).toList();
+    }
+
     /**
-     * Returns the keyspace in which a follower invalidates this key.
+     * Returns the keyspace in which a follower invalidates an entry whose rules were chosen by the caller.
      *
-     * @param columnValues the key as the rules see it
      * @param applicableRules null for all
-     * @param readsDefaultSchema whether the caller knows that the namespace is no tenant's
      */
-    public Keyspace keyspaceFor(
-            Keyspace keyspace,
-            Object key,
-            String prefix,
-            Object columnValues,
-            @Nullable List<FollowRule> applicableRules,
-            boolean readsDefaultSchema) {
-        boolean inDefaultNamespace = keyspace.namespace().equals(root.namespace());
+    Keyspace keyspaceFor(Entry entry, @Nullable List<FollowRule> applicableRules) {
+        Predicate<KeyRule> applies = rule -> applies(rule, applicableRules);
+        List<ParentToken> tokens = rowTokensOf(entry, applies, table -> warnOfUnnamedKey(table, entry.prefix, applies));
+        return isLegacyCompatible && isInDefaultNamespace(entry) && tokens.isEmpty()
+                ? entry.keyspace
+                : entry.keyspace.withFollowerTokens(addProof(entry, tokens), longLived);
+    }
+
+    /** All tokens of an entry to which these rules apply. */
+    List<ParentToken> tokensOf(Entry entry, Predicate<KeyRule> applies) {
+        return addProof(entry, rowTokensOf(entry, applies, table -> {}));
+    }
+
+    private boolean isInDefaultNamespace(Entry entry) {
+        return entry.keyspace.namespace().equals(root.namespace());
+    }
+
+    /** For each table, the tokens of the entry's rows, or else that of the table. */
+    private List<ParentToken> rowTokensOf(Entry entry, Predicate<KeyRule> applies, Consumer<Table> onWholeTable) {
         List<ParentToken> tokens = new ArrayList<>(0);
         for (Table table : tablesByName.values()) {
-            List<String> rowNames = rowNames(table, prefix, columnValues, applicableRules);
+            List<String> rowNames = rowNames(table, entry, applies);
             if (rowNames.isEmpty()) {
                 tokens.add(table.token);
-                warnOfUnnamedKey(table, prefix, applicableRules);
+                onWholeTable.accept(table);
             }
             for (String rowName : rowNames) {
-                if (!inDefaultNamespace || !rowName.equals(key.toString())) {
+                if (!isInDefaultNamespace(entry) || !rowName.equals(entry.key.toString())) {
                     ParentToken token = new ParentToken(rowKey(rowName), rowPolicy, Kind.ROW);
                     if (!tokens.contains(token)) {
                         tokens.add(token);
@@ -185,24 +213,25 @@ public final class FollowerTokens implements Tokens {
                 }
             }
         }
-        if (isLegacyCompatible && inDefaultNamespace && tokens.isEmpty()) {
-            return keyspace;
-        }
+        return tokens;
+    }
+
+    private List<ParentToken> addProof(Entry entry, List<ParentToken> tokens) {
         tokens.add(proof);
-        if (!inDefaultNamespace && !readsDefaultSchema && unproven != null) {
+        if (!isInDefaultNamespace(entry) && !entry.readsDefaultSchema && unproven != null) {
             tokens.add(unproven);
             warnings.warnOnce(
                     "Values of the cache {} under another prefix live at most the bound, since its rules do not say which tables that"
                             + " prefix reads. Name their schema, as in public.product(id) or tenant_*.product(id)",
                     root);
         }
-        return keyspace.withFollowerTokens(tokens, longLived);
+        return tokens;
     }
 
     /** The caller expects these rules to apply, so a misspelt one would otherwise cost hits unnoticed. */
-    private void warnOfUnnamedKey(Table table, String prefix, @Nullable List<FollowRule> applicableRules) {
+    private void warnOfUnnamedKey(Table table, String prefix, Predicate<KeyRule> applies) {
         for (KeyRule rule : table.rules) {
-            if (applies(rule, applicableRules)) {
+            if (applies.test(rule)) {
                 warnings.warnOnce(
                         "The cache {} has keys under the prefix {} that do not fit {}. Any change of that table evicts them",
                         root,
@@ -213,12 +242,11 @@ public final class FollowerTokens implements Tokens {
     }
 
     /** The rows of a table that a key depends on; empty if they are unknown. */
-    private static List<String> rowNames(
-            Table table, String prefix, Object columnValues, @Nullable List<FollowRule> applicableRules) {
+    private static List<String> rowNames(Table table, Entry entry, Predicate<KeyRule> applies) {
         List<String> all = List.of();
         for (KeyRule rule : table.rules) {
-            if (applies(rule, applicableRules)) {
-                List<String> names = rule.namer.namesOfKey(prefix, columnValues);
+            if (applies.test(rule)) {
+                List<String> names = rule.namer.namesOfKey(entry.prefix, entry.columnValues);
                 if (names == null) {
                     return List.of();
                 }
@@ -230,7 +258,8 @@ public final class FollowerTokens implements Tokens {
         return all.size() > MAX_ROW_TOKENS ? List.of() : all;
     }
 
-    private static boolean applies(KeyRule wanted, @Nullable List<FollowRule> rules) {
+    /** @param rules null for all */
+    static boolean applies(KeyRule wanted, @Nullable List<FollowRule> rules) {
         if (rules == null) {
             return true;
         }

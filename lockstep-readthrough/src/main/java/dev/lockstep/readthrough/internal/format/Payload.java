@@ -86,8 +86,8 @@ public final class Payload {
     }
 
     /** The part of a fingerprint that holds a label. It precedes the parent tokens. */
-    public static String encodeLabel(@Nullable String label) {
-        return label == null ? "" : "(" + label + ")";
+    public static String encodeLabel(String label) {
+        return "(" + label + ")";
     }
 
     private static String withoutParents(String fingerprint) {

@@ -2,10 +2,12 @@ package dev.lockstep.readthrough.internal.log;
 
 import dev.lockstep.readthrough.internal.format.ObjectFields;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -98,6 +100,56 @@ public final class RowNamer {
             }
         }
         return names;
+    }
+
+    /** How far a query confirms that it finds only the rows that a key names. In ascending order. */
+    public enum Agreement {
+        CONTRADICTS,
+        /** It compares the right columns, but with values that Lockstep cannot read. */
+        UNKNOWN,
+        CONFIRMS
+    }
+
+    /**
+     * Compares a key with one read of the rule's table. The prefix is not compared, since a schema or a policy may select the tenant.
+     *
+     * @param comparisons for a column's name, the values of each equality on it; an empty list if they are unknown
+     */
+    public Agreement compare(Object key, Function<String, List<List<Object>>> comparisons) {
+        List<SqlIdentifier> variables = keyFormat.variables();
+        int firstKind = kinds.size() - variables.size();
+        Agreement best = Agreement.CONTRADICTS;
+        for (List<?> parts : Objects.requireNonNullElse(split(key), List.<List<?>>of())) {
+            Agreement worst = Agreement.CONFIRMS;
+            for (int i = 0; i < variables.size(); i++) {
+                if (!variables.get(i).isPattern()) {
+                    Agreement column = compare(
+                            kinds.get(firstKind + i),
+                            parts.get(i),
+                            comparisons.apply(variables.get(i).text()));
+                    worst = Collections.min(List.of(worst, column));
+                }
+            }
+            best = Collections.max(List.of(best, worst));
+        }
+        return best;
+    }
+
+    private static Agreement compare(KeyKind kind, @Nullable Object keyPart, List<List<Object>> equalities) {
+        String expected = kind.canonicalize(keyPart);
+        Agreement agreement = Agreement.CONTRADICTS;
+        for (List<Object> values : equalities) {
+            List<@Nullable String> compared =
+                    values.stream().map(kind::canonicalize).toList();
+            if (values.isEmpty() || compared.contains(null)) {
+                agreement = Agreement.UNKNOWN;
+            } else if (compared.stream()
+                    .allMatch(value -> Objects.equals(value, expected)
+                            || (expected != null && value != null && expected.equals(kind.alternativeKey(value))))) {
+                return Agreement.CONFIRMS;
+            }
+        }
+        return agreement;
     }
 
     private static boolean isTuple(Object key) {

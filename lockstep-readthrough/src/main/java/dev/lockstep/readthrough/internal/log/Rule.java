@@ -37,6 +37,13 @@ public record Rule(
         return text.isBlank() ? List.of() : new RuleParser(text, true).parse();
     }
 
+    /** Whether a table of this name, in any schema and case, may be one of this rule. */
+    public boolean namesTable(String name) {
+        return table.isPattern()
+                ? table.toRegex().matcher(name).matches()
+                : table.text().equalsIgnoreCase(name);
+    }
+
     boolean isPattern() {
         return table.isPattern() || (schema != null && schema.isPattern());
     }

@@ -241,8 +241,18 @@ public final class LoadExecutor<K, V> {
     private <T> LoadResult<T> runTimed(Work<T> work, Connection connection, boolean cacheable, long startNanos)
             throws Exception {
         StatementLog statements = work.verifier == null ? null : work.verifier.newLog();
-        T payload = work.query.run(statements == null ? connection : statements.observe(connection));
+        T payload = statements == null ? work.query.run(connection) : runObserved(work.query, connection, statements);
         return new LoadResult<>(payload, cacheable, nanoClock.getAsLong() - startNanos, statements);
+    }
+
+    private static <T> T runObserved(Query<T> query, Connection connection, StatementLog statements) throws Exception {
+        try {
+            return query.run(statements.observe(connection));
+        } catch (ClassCastException e) {
+            // A proxy has only the driver's interfaces. A loader does not write, so it may run again.
+            statements.markIncomplete("cast its connection or statement to a class. Use an interface");
+            return query.run(connection);
+        }
     }
 
     private static void restore(Connection connection, boolean autocommit) throws SQLException {

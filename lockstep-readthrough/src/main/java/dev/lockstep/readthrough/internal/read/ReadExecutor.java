@@ -561,6 +561,9 @@ public final class ReadExecutor<K, V> {
                 missing.forEach(read -> keys.add(read.key));
                 LoadExecutor.LoadResult<Map<K, String>> load =
                         loads.loadAll(keys, missing.get(0).keyspace.verifier());
+                if (load.statements() != null) {
+                    load.statements().markBatch();
+                }
                 missing.forEach(
                         read -> read.onLoaded(String.valueOf(load.payload().get(read.key)), load));
             }

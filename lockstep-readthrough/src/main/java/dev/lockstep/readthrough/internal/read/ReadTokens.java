@@ -86,7 +86,8 @@ final class ReadTokens {
         tokensByKey.values().forEach(CompletableFuture::join);
     }
 
-    /** The keyspace in which to store the result of a load. */
+    /** The keyspace in which to store the result of a load; null if its tokens were not fetched. */
+    @Nullable
     Keyspace verify(@Nullable StatementLog statements) {
         LoadVerifier verifier = predicted.verifier();
         return verifier == null

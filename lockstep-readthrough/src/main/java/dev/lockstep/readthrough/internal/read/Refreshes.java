@@ -144,14 +144,13 @@ public final class Refreshes<K, V> {
     /** A refresh has only the tokens of the old value. */
     private static boolean needsSameTokens(Keyspace keyspace, String oldPayload, @Nullable StatementLog statements) {
         LoadVerifier verifier = keyspace.verifier();
-        String label = Payload.labelIn(oldPayload);
-        return verifier == null
-                || (statements != null
-                        && Objects.equals(label, keyspace.label())
-                        && Objects.equals(
-                                label,
-                                verifier.verify(statements, keyspace.parentTokens()::contains)
-                                        .label()));
+        if (verifier == null || statements == null) {
+            return verifier == null;
+        }
+        Keyspace verified = verifier.verify(statements, keyspace.parentTokens()::contains);
+        return verified != null
+                && Objects.equals(verified.label(), keyspace.label())
+                && Objects.equals(verified.label(), Payload.labelIn(oldPayload));
     }
 
     /**

@@ -10,6 +10,7 @@ import dev.lockstep.readthrough.internal.support.CacheConfig;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -44,21 +45,30 @@ public final class Keyspace {
     /** Overrides the cache's codec, unless null. */
     private final @Nullable ValueCodec<?> codec;
 
-    /** Names the tokens of one entry, which only a verifier can tell. */
-    private record Labeling(String label, LoadVerifier verifier) {}
+    /** @param label names the tokens of one entry; null if they follow from its key */
+    private record Labeling(@Nullable String label, LoadVerifier verifier) {}
 
     /** Null unless loads are verified. */
     private final @Nullable Labeling labeling;
 
-    /** Filled lazily. A race is harmless, since the elements are immutable. */
-    private final @Nullable RedisKey[] generationKeys = new RedisKey[GENERATION_KEY_COUNT];
+    /** Filled lazily, and shared by the keyspaces of a namespace. A race is harmless, since the elements are immutable. */
+    private final @Nullable RedisKey[] generationKeys;
 
     public Keyspace(String cacheName) {
         this(cacheName, cacheName, GenerationPolicy.LONG_LIVED);
     }
 
     public Keyspace(String cacheName, String namespace, GenerationPolicy generationPolicy) {
-        this(cacheName, namespace, generationPolicy, "", List.of(), List.of(), null, null);
+        this(
+                cacheName,
+                namespace,
+                generationPolicy,
+                "",
+                List.of(),
+                List.of(),
+                null,
+                null,
+                new RedisKey[GENERATION_KEY_COUNT]);
     }
 
     private Keyspace(
@@ -69,7 +79,9 @@ public final class Keyspace {
             List<Keyspace> parents,
             List<ParentToken> parentTokens,
             @Nullable ValueCodec<?> codec,
-            @Nullable Labeling labeling) {
+            @Nullable Labeling labeling,
+            @Nullable RedisKey[] generationKeys) {
+        this.generationKeys = generationKeys;
         this.codec = codec;
         this.labeling = labeling;
         this.cacheName = cacheName;
@@ -96,7 +108,8 @@ public final class Keyspace {
                 otherParents,
                 tokensOf(otherParents, Keyspace::generationPolicy),
                 codec,
-                null);
+                null,
+                sameName ? generationKeys : new RedisKey[GENERATION_KEY_COUNT]);
     }
 
     /**
@@ -114,12 +127,33 @@ public final class Keyspace {
         return withTokens(tokens, policy, new Labeling(label, verifier));
     }
 
+    /** The same keys and tokens, for an entry without a label whose load is verified. */
+    public Keyspace withVerifier(LoadVerifier verifier) {
+        return new Keyspace(
+                cacheName,
+                namespace,
+                generationPolicy,
+                variantFingerprint,
+                parents,
+                parentTokens,
+                codec,
+                new Labeling(null, verifier),
+                generationKeys);
+    }
+
     private Keyspace withTokens(List<ParentToken> tokens, GenerationPolicy policy, @Nullable Labeling newLabeling) {
         List<ParentToken> allTokens = tokensOf(parents, parent -> policy);
         allTokens.addAll(tokens);
-        // Readers without parents ignore the tokens in a value, so another variant hides these values from them.
         return new Keyspace(
-                cacheName, namespace, policy, variantFingerprint + "F", parents, allTokens, codec, newLabeling);
+                cacheName,
+                namespace,
+                policy,
+                variantFingerprint,
+                parents,
+                allTokens,
+                codec,
+                newLabeling,
+                generationKeys);
     }
 
     private static List<ParentToken> tokensOf(List<Keyspace> parents, Function<Keyspace, GenerationPolicy> policy) {
@@ -131,7 +165,15 @@ public final class Keyspace {
 
     public Keyspace withCodec(ValueCodec<?> other) {
         return new Keyspace(
-                cacheName, namespace, generationPolicy, variantFingerprint, parents, parentTokens, other, labeling);
+                cacheName,
+                namespace,
+                generationPolicy,
+                variantFingerprint,
+                parents,
+                parentTokens,
+                other,
+                labeling,
+                generationKeys);
     }
 
     /** Null unless loads are verified. */
@@ -139,22 +181,27 @@ public final class Keyspace {
         return labeling == null ? null : labeling.verifier;
     }
 
-    /** Null unless loads are verified. */
+    /** Null if the tokens follow from the key. */
     public @Nullable String label() {
         return labeling == null ? null : labeling.label;
     }
 
     /** The keyspace with the tokens that a stored entry with this label must carry; null if the entry is unusable. */
     public @Nullable Keyspace forStoredLabel(@Nullable String storedLabel) {
-        if (labeling == null || labeling.label.equals(storedLabel)) {
-            return this;
-        }
-        return storedLabel == null ? null : labeling.verifier.keyspaceOf(storedLabel);
+        return labeling == null || Objects.equals(labeling.label, storedLabel)
+                ? this
+                : labeling.verifier.keyspaceOfStored(storedLabel);
     }
 
     /** The fingerprint of a key's entry, up to its parent tokens. */
     public String fingerprintOf(KeyText key) {
-        return labeling == null ? key.fingerprint() : key.fingerprint() + Payload.encodeLabel(labeling.label);
+        if (parentTokens.size() == parents.size()) {
+            return key.fingerprint();
+        }
+        // Readers without parents ignore the tokens in a value, so the F hides a value with a follower's tokens from
+        // them.
+        String label = label();
+        return key.fingerprint() + "F" + (label == null ? "" : Payload.encodeLabel(label));
     }
 
     /** The format of the values under these keys. */

@@ -13,9 +13,9 @@ import org.jspecify.annotations.Nullable;
  */
 public interface LoadVerifier {
 
-    /** The keyspace of a stored entry; null if this process does not know the label's tokens. */
+    /** The keyspace of a stored entry with another label than the predicted one; null if this process cannot use it. */
     @Nullable
-    Keyspace keyspaceOf(String label);
+    Keyspace keyspaceOfStored(@Nullable String label);
 
     /** The tokens to fetch after a miss, for a load that reads more than was predicted. */
     List<ParentToken> fallbackTokens();
@@ -23,6 +23,7 @@ public interface LoadVerifier {
     /** An empty log for the statements of a load. */
     StatementLog newLog();
 
-    /** Returns a keyspace whose tokens cover these statements. Each of them was fetched, or is a fallback token. */
+    /** Returns a keyspace whose tokens cover these statements, and were fetched or are fallback tokens; null if there is none. */
+    @Nullable
     Keyspace verify(StatementLog statements, Predicate<ParentToken> isFetched);
 }

@@ -21,14 +21,23 @@ final class Equalities {
     /** @param qualifier the table or alias before the column; null if there is none */
     record Equality(@Nullable Token qualifier, Token column, List<Object> values) {}
 
-    private final List<Equality> found = new ArrayList<>();
+    /** Two qualified columns that are equal, each as three tokens. */
+    record Link(List<Token> from, List<Token> to) {}
+
+    final List<Equality> constants = new ArrayList<>();
+
+    /** Equalities with a parameter under a cast or a function. They have no values. */
+    final List<Equality> conversions = new ArrayList<>();
+
+    /** In both directions. */
+    final List<Link> links = new ArrayList<>();
 
     private Equalities() {}
 
-    static List<Equality> of(List<Token> condition) {
+    static Equalities of(List<Token> condition) {
         Equalities equalities = new Equalities();
         equalities.addConjunction(condition);
-        return equalities.found;
+        return equalities;
     }
 
     private void addConjunction(List<Token> condition) {
@@ -52,11 +61,37 @@ final class Equalities {
         List<List<Token>> sides = split(tokens, "=");
         Token last = at(tokens, tokens.size() - 1);
         if (sides.size() == 2) {
-            add(sides.get(0), List.of(sides.get(1)));
-            add(sides.get(1), List.of(sides.get(0)));
+            addEquation(sides.get(0), sides.get(1));
+            addEquation(sides.get(1), sides.get(0));
         } else if (last.is("(") && at(tokens, tokens.size() - 2).is("in")) {
             add(tokens.subList(0, tokens.size() - 2), split(last.inner(), ","));
         }
+    }
+
+    private void addEquation(List<Token> left, List<Token> right) {
+        if (isQualifiedColumn(left) && isQualifiedColumn(right) && links.size() < 2 * MAX_EQUALITIES) {
+            links.add(new Link(left, right));
+        } else if (isConvertedParameter(right)) {
+            addColumn(left, List.of(), conversions);
+        } else {
+            add(left, List.of(right));
+        }
+    }
+
+    /** Such as {@code ?::uuid} or {@code uuid_to_bin(?, 1)}. */
+    private static boolean isConvertedParameter(List<Token> tokens) {
+        return tokens.size() == 2 && tokens.get(0).isName()
+                ? at(tokens.get(1).inner(), 0).value() instanceof Query.Parameter
+                : tokens.size() == 4
+                        && tokens.get(0).value() instanceof Query.Parameter
+                        && tokens.get(1).is(":");
+    }
+
+    private static boolean isQualifiedColumn(List<Token> tokens) {
+        return tokens.size() == 3
+                && tokens.get(0).isName()
+                && tokens.get(1).is(".")
+                && tokens.get(2).isName();
     }
 
     /** Adds "left equals one of the alternatives", if left is a column, or a row of columns, and they are constants. */
@@ -66,22 +101,24 @@ final class Equalities {
         }
         if (left.size() == 1 && left.get(0).is("(")) {
             addRow(left.get(0), alternatives.stream().map(row -> row.get(0)).toList());
-            return;
-        }
-        boolean isQualified =
-                left.size() == 3 && left.get(0).isName() && left.get(1).is(".");
-        Token column = at(left, left.size() - 1);
-        if ((isQualified || left.size() == 1)
-                && column.isName()
-                && !isConstant(column)
-                && alternatives.stream().allMatch(value -> value.get(0).type() == Type.VALUE)
-                && found.size() < MAX_EQUALITIES) {
-            found.add(new Equality(
-                    isQualified ? left.get(0) : null,
-                    column,
+        } else if (alternatives.stream().allMatch(value -> value.get(0).type() == Type.VALUE)) {
+            addColumn(
+                    left,
                     alternatives.stream()
                             .map(value -> Objects.requireNonNull(value.get(0).value()))
-                            .toList()));
+                            .toList(),
+                    constants);
+        }
+    }
+
+    private static void addColumn(List<Token> tokens, List<Object> values, List<Equality> equalities) {
+        boolean isQualified = isQualifiedColumn(tokens);
+        Token column = at(tokens, tokens.size() - 1);
+        if ((isQualified || tokens.size() == 1)
+                && column.isName()
+                && !isConstant(column)
+                && equalities.size() < MAX_EQUALITIES) {
+            equalities.add(new Equality(isQualified ? tokens.get(0) : null, column, values));
         }
     }
 

@@ -10,12 +10,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Parses the tables of one SELECT, and the conditions that restrict them. Subqueries are left to the {@link SqlScanner}. */
 final class FromClause {
 
     private static final int MAX_SOURCES = 100;
+    private static final int MAX_HOPS = 3;
+    private static final int MAX_LIKELY_FILTERS = 16;
 
     private static final Set<String> JOIN_WORDS =
             SqlVocabulary.words("natural inner cross left right full outer join straight_join");
@@ -25,10 +28,14 @@ final class FromClause {
     /** @param read null for a subquery, a function or a common table expression */
     private record Source(String alias, @Nullable TableRead read) {}
 
+    /** The rows of {@code to} matter only if their column equals that of a row of {@code from}. */
+    private record Link(TableRead from, String fromColumn, TableRead to, String toColumn) {}
+
     private final List<Token> tokens;
     private final Set<String> commonTables;
     private final boolean isMysql;
     private final List<Source> sources = new ArrayList<>();
+    private final List<Link> links = new ArrayList<>();
     private int position;
     /** After USING or NATURAL, an unqualified column belongs to several tables. */
     private boolean mergesColumns;
@@ -51,6 +58,7 @@ final class FromClause {
             }
             clause.restrict(tokens.subList(start, clause.position), clause.sources, clause.sources);
         }
+        clause.passFiltersAlongLinks();
         List<TableRead> reads = new ArrayList<>();
         for (Source source : clause.sources) {
             if (source.read != null) {
@@ -158,6 +166,7 @@ final class FromClause {
             throw unknownSyntax();
         }
         sources.addAll(nested.sources);
+        links.addAll(nested.links);
         mergesColumns |= nested.mergesColumns;
     }
 
@@ -170,7 +179,10 @@ final class FromClause {
         boolean isTable = isQualified || !(commonTables.contains(name.name()) || (isMysql && name.is("dual")));
         sources.add(new Source(
                 readAlias(name.name()),
-                isTable ? new TableRead(isQualified ? fold(first) : null, fold(name), new ArrayList<>()) : null));
+                isTable
+                        ? new TableRead(
+                                isQualified ? fold(first) : null, fold(name), new ArrayList<>(), new ArrayList<>())
+                        : null));
         while (isIndexHint()) {
             position += 3;
         }
@@ -192,17 +204,58 @@ final class FromClause {
      * @param visible the sources that the condition can name
      */
     private void restrict(List<Token> condition, List<Source> visible, List<Source> restricted) {
-        for (Equality equality : Equalities.of(condition)) {
-            Token qualifier = equality.qualifier();
-            boolean isUnique = qualifier == null
-                    ? !mergesColumns
-                    : visible.stream()
-                                    .filter(source -> source.alias.equals(qualifier.name()))
-                                    .count()
-                            == 1;
-            for (Source source : restricted) {
-                if (isUnique && source.read != null && (qualifier == null || source.alias.equals(qualifier.name()))) {
-                    source.read.filters().add(new Filter(fold(equality.column()), equality.values()));
+        Equalities equalities = Equalities.of(condition);
+        for (Equality equality : equalities.constants) {
+            tablesNamed(equality.qualifier(), visible, restricted)
+                    .forEach(table -> table.filters().add(filterOf(equality)));
+        }
+        for (Equality equality : equalities.conversions) {
+            tablesNamed(equality.qualifier(), visible, restricted)
+                    .forEach(table -> table.likelyFilters().add(filterOf(equality)));
+        }
+        for (Equalities.Link link : equalities.links) {
+            for (TableRead from : tablesNamed(link.from().get(0), visible, visible)) {
+                tablesNamed(link.to().get(0), visible, restricted)
+                        .forEach(to -> links.add(new Link(
+                                from,
+                                fold(link.from().get(2)),
+                                to,
+                                fold(link.to().get(2)))));
+            }
+        }
+    }
+
+    private Filter filterOf(Equality equality) {
+        return new Filter(fold(equality.column()), equality.values());
+    }
+
+    /** The tables among the candidates to which a column with this qualifier may belong; none if that is ambiguous. */
+    private List<TableRead> tablesNamed(@Nullable Token qualifier, List<Source> visible, List<Source> candidates) {
+        Predicate<Source> isNamed = source -> qualifier == null || source.alias.equals(qualifier.name());
+        boolean isUnique = qualifier == null
+                ? !mergesColumns
+                : visible.stream().filter(isNamed).count() == 1;
+        List<TableRead> tables = new ArrayList<>();
+        for (Source source : candidates) {
+            if (isUnique && source.read != null && isNamed.test(source)) {
+                tables.add(source.read);
+            }
+        }
+        return tables;
+    }
+
+    /** In {@code p.id = ? and o.product_id = p.id}, the parameter also selects the rows of {@code o}. */
+    private void passFiltersAlongLinks() {
+        for (int hop = 0; hop < MAX_HOPS; hop++) {
+            for (Link link : links) {
+                for (Filter filter : link.from.allFilters()) {
+                    Filter passed = new Filter(link.toColumn, filter.values());
+                    List<Filter> known = link.to.likelyFilters();
+                    if (filter.column().equals(link.fromColumn)
+                            && known.size() < MAX_LIKELY_FILTERS
+                            && !link.to.allFilters().contains(passed)) {
+                        known.add(passed);
+                    }
                 }
             }
         }

@@ -2,6 +2,7 @@ package dev.lockstep.readthrough.internal.sql;
 
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,8 +23,14 @@ public record Query(
      *
      * @param schema null if the name is unqualified
      * @param filters each alone selects all rows that can affect the result, provided that the table has its column
+     * @param likelyFilters hold unless the database converts types: those that a join passes on from another table, and equalities with a
+     *     converted parameter, which have no values
      */
-    public record TableRead(@Nullable String schema, String table, List<Filter> filters) {}
+    public record TableRead(@Nullable String schema, String table, List<Filter> filters, List<Filter> likelyFilters) {
+        public List<Filter> allFilters() {
+            return Stream.concat(filters.stream(), likelyFilters.stream()).toList();
+        }
+    }
 
     /** A column equals one of these values: each is a {@link Parameter}, a String or a BigDecimal. */
     public record Filter(String column, List<Object> values) {}

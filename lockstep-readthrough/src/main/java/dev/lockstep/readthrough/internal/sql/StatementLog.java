@@ -52,6 +52,7 @@ public final class StatementLog {
     private final Set<Execution> executions = new LinkedHashSet<>();
     private final Map<Connection, List<String>> searchPaths = new IdentityHashMap<>(2);
     private @Nullable String gap;
+    private volatile boolean isOfBatch;
 
     /** @param needsSearchPath whether to ask the connection for its schemas, which takes a round trip */
     public StatementLog(QueryCache queries, Predicate<Query> needsSearchPath) {
@@ -107,6 +108,15 @@ public final class StatementLog {
     /** Why the load may have read more than this log shows; null if nothing suggests that. */
     public synchronized @Nullable String gap() {
         return gap;
+    }
+
+    public void markBatch() {
+        isOfBatch = true;
+    }
+
+    /** Whether the statements have loaded several keys together. */
+    public boolean isOfBatch() {
+        return isOfBatch;
     }
 
     public synchronized List<Execution> executions() {

@@ -55,14 +55,11 @@ class SqlScannerDifferentialIT {
         try (Connection connection = DriverManager.getConnection(TestDatabase.emptyOnServer());
                 Statement statement = connection.createStatement()) {
             for (var table : QueryGenerator.TABLES.entrySet()) {
-                statement.execute("create temporary table %s (%s int)"
-                        .formatted(table.getKey(), String.join(" int, ", table.getValue()))
-                        .replace(
-                                "temporary ",
-                                isMysql ? "" : "temporary ")); // MySQL cannot join a temporary table with itself
+                statement.execute(
+                        "create table %s (%s int)".formatted(table.getKey(), String.join(" int, ", table.getValue())));
                 rowsByTable.put(table.getKey(), new HashMap<>());
             }
-            connection.setAutoCommit(!isMysql);
+            statement.execute(isMysql ? "set autocommit = 0" : "set synchronous_commit = off; set jit = off");
             for (int done = 0; done < writes; done += WRITES_PER_ROUND) {
                 runRound(statement);
             }
@@ -106,8 +103,9 @@ class SqlScannerDifferentialIT {
     /** A cache may choose any one filter, so each must notice the change. */
     private static boolean passesAllFilters(Query.TableRead read, List<List<Integer>> rows) {
         List<String> columns = QueryGenerator.TABLES.get(read.table());
-        return read.filters().stream()
+        return read.allFilters().stream() // all columns have one type, so likely filters hold too
                 .filter(filter -> columns.contains(filter.column())
+                        && !filter.values().isEmpty()
                         && filter.values().stream().allMatch(BigDecimal.class::isInstance))
                 .allMatch(filter -> rows.stream()
                         .map(row -> row.get(columns.indexOf(filter.column())))
@@ -125,7 +123,7 @@ class SqlScannerDifferentialIT {
                     + after.stream().map(String::valueOf).collect(Collectors.joining(", ", " values (", ")")));
         }
         if (isMysql && random.nextInt(100) == 0) {
-            statement.getConnection().commit();
+            statement.execute("commit");
         }
         return Stream.of(before, after).filter(Objects::nonNull).toList();
     }

@@ -129,6 +129,23 @@ class SqlScannerTest {
         }
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiterString = " -> ", textBlock = """
+            select * from a join b on b.a_id = a.id where a.id = ? -> (a_id=?1)
+            select * from a, c, b where b.a_id = c.a_id and a.id = c.a_id and a.id = 1 -> (a_id=1)
+            select * from a left join b on b.id = a.parent where a.id = ? -> none
+            select * from b left join a on b.a_id = a.id and a.id = ? -> none
+            select * from b where id = ?::uuid and x = uuid_to_bin(?, 1) and y = lower(z) -> (id=)(x=)
+            """)
+    void passesFiltersAlongJoinsAndThroughConversions(String sql, String expected) {
+        assertThat(SqlScanner.scan(sql, false).reads().stream()
+                        .filter(read -> read.table().equals("b"))
+                        .flatMap(read -> read.likelyFilters().stream())
+                        .map(SqlScannerTest::describe)
+                        .collect(Collectors.joining()))
+                .isEqualTo(expected.replace("none", ""));
+    }
+
     @Test
     void namesWhatMayBeAStoredFunction() {
         assertThat(SqlScanner.scan("select LOWER(x), a.total from a", false).callableNames())

@@ -1,5 +1,6 @@
 package dev.lockstep.readthrough.internal.follow;
 
+import dev.lockstep.readthrough.FollowRule;
 import dev.lockstep.readthrough.internal.follow.LoadReads.Read;
 import dev.lockstep.readthrough.internal.follow.Plan.Term;
 import dev.lockstep.readthrough.internal.log.FollowedSchema;
@@ -37,12 +38,9 @@ import org.slf4j.LoggerFactory;
  * <p>An entry carries only the tokens that its own load needed. So a rare branch of a method costs its other values no hits, and processes
  * with different plans accept each other's entries.
  */
-public final class Plans {
+final class AutoPlanner implements Planner {
 
     private static final Logger log = LoggerFactory.getLogger("dev.lockstep.readthrough.CachedDatabase");
-
-    /** Further methods share one plan. */
-    private static final int MAX_METHODS = 1_000;
 
     /** Plans only widen, so the next load replaces one that is this old. */
     private static final long PLAN_LIFETIME_NANOS = TimeUnit.HOURS.toNanos(1);
@@ -56,7 +54,7 @@ public final class Plans {
     private final Map<String, MethodState> statesByMethod = new ConcurrentHashMap<>();
     private final Set<String> warnedMethods = ConcurrentHashMap.newKeySet();
 
-    public Plans(
+    AutoPlanner(
             String cacheName,
             FollowedCache followed,
             CacheConfig<?> config,
@@ -112,26 +110,23 @@ public final class Plans {
         }
     }
 
-    /**
-     * Returns the keyspace with the predicted tokens of a call.
-     *
-     * @param method empty if the caller has not named one
-     */
-    public Keyspace keyspaceFor(Keyspace keyspace, String method, List<?> arguments, Object key) {
-        List<@Nullable Object> inputs = new ArrayList<>(arguments);
-        inputs.add(key);
+    @Override
+    public Keyspace keyspaceFor(FollowerTokens.Entry entry, Call call, @Nullable List<FollowRule> presumedRules) {
+        String method = call.method();
+        List<@Nullable Object> inputs = new ArrayList<>(call.arguments());
+        inputs.add(entry.key());
         TableTokens tokens = (TableTokens) followed.tokens();
         String name = statesByMethod.containsKey(method) || statesByMethod.size() < MAX_METHODS ? method : "";
         MethodState state = statesByMethod.get(name);
         if (state == null || state.tokens != tokens) {
-            state = new MethodState(tokens, arguments.size());
+            state = new MethodState(tokens, call.arguments().size());
             statesByMethod.put(name, state);
         }
-        Call call = new Call(keyspace, name, state, inputs);
-        return Objects.requireNonNull(call.keyspaceOf(state.plan.predict(inputs, tokens)));
+        Verifier verifier = new Verifier(entry.keyspace(), name, state, inputs);
+        return Objects.requireNonNull(verifier.keyspaceOf(state.plan.predict(inputs, tokens)));
     }
 
-    /** The plan of each method that this process has called. */
+    @Override
     public Map<String, String> describe() {
         Map<String, String> descriptions = new TreeMap<>();
         statesByMethod.forEach((method, state) -> {
@@ -143,14 +138,14 @@ public final class Plans {
     }
 
     /** The verification of one read. */
-    private final class Call implements LoadVerifier {
+    private final class Verifier implements LoadVerifier {
         private final Keyspace keyspace;
         private final String method;
         private final MethodState state;
         private final TableTokens tokens;
         private final List<?> inputs;
 
-        Call(Keyspace keyspace, String method, MethodState state, List<?> inputs) {
+        Verifier(Keyspace keyspace, String method, MethodState state, List<?> inputs) {
             this.keyspace = keyspace;
             this.method = method;
             this.state = state;
@@ -167,7 +162,10 @@ public final class Plans {
         }
 
         @Override
-        public @Nullable Keyspace keyspaceOf(String label) {
+        public @Nullable Keyspace keyspaceOfStored(@Nullable String label) {
+            if (label == null) {
+                return null;
+            }
             List<String> dependencies = List.of(label.split(",", -1));
             Keyspace stored = keyspaceOf(dependencies);
             if (stored != null) {
