@@ -94,7 +94,13 @@ public final class DatabaseCosts {
                 // This load runs last, since the log reader's background requests would distort the counts of the
                 // other loads.
                 if (costs.isChosen(LOG_FOLLOWER_LOAD_NUMBER)) {
-                    costs.compareHits(List.of(ProductCache.followed(database, products), caches.get(0)), results);
+                    products.run("create publication lockstep for table product");
+                    costs.compareHits(
+                            List.of(
+                                    ProductCache.followed(database, products, "product(id)"),
+                                    ProductCache.followed(database, products, "auto"),
+                                    caches.get(0)),
+                            results);
                 }
                 results.write();
                 return results;

@@ -43,10 +43,10 @@ record ProductCache(String name, Read read, Write write) {
     }
 
     /** A cache that is invalidated from the database's log, so writers do nothing for it. */
-    static ProductCache followed(CachedDatabase database, Products products) throws SQLException {
+    static ProductCache followed(CachedDatabase database, Products products, String rules) throws SQLException {
         ReadThrough<Integer, String> cache = database.cache(
-                "followed", products::load, CacheSpec.of(ValueCodec.text()).follow(products.publishChanges()));
-        return new ProductCache("Lockstep, followed", cache::get, id -> products.change(id, transaction -> {}));
+                rules, products::load, CacheSpec.of(ValueCodec.text()).follow(rules));
+        return new ProductCache("Lockstep, follow=" + rules, cache::get, id -> products.change(id, transaction -> {}));
     }
 
     static ProductCache none(Products products) {

@@ -52,12 +52,6 @@ final class Products implements AutoCloseable {
         run("insert into product select id, '" + NAME + "' from generate_series(0, " + (ROWS - 1) + ") id");
     }
 
-    /** Publishes the table for logical replication, and returns the table and key column for a cache that reads that log. */
-    String publishChanges() throws SQLException {
-        run("create publication lockstep for table product");
-        return "product(id)";
-    }
-
     DataSource pool() {
         return pool;
     }

@@ -4,6 +4,7 @@ import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -48,6 +49,19 @@ record ItemTable(int cache, boolean isMysql, String table) {
     LoadedRow load(Connection database, int row) throws SQLException {
         // Not pg_is_in_recovery(): Pgpool-II sends a query with a volatile function to the primary.
         String isReplicaSql = isMysql ? "@@read_only" : "current_setting('in_hot_standby') = 'on'";
+        if (!table.equals(FOLLOWED_TABLE)) {
+            return load(database, row, isReplicaSql);
+        }
+        // A followed cache would keep the result of that expression only for the bound, and it does not observe this
+        // connection.
+        RowVersion version = load(database, row, "false").version();
+        try (Statement statement = database.getMetaData().getConnection().createStatement()) {
+            ResultSet resultSet = statement.executeQuery("select " + isReplicaSql);
+            return new LoadedRow(version, resultSet.next() && resultSet.getBoolean(1));
+        }
+    }
+
+    private LoadedRow load(Connection database, int row, String isReplicaSql) throws SQLException {
         try (PreparedStatement query = database.prepareStatement(
                 "select number, writer, " + isReplicaSql + " from " + table + " where cache = ? and id = ?")) {
             query.setInt(1, cache);

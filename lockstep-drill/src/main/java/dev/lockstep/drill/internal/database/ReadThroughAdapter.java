@@ -12,12 +12,15 @@ import io.lettuce.core.api.sync.RedisCommands;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.EnumMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,6 +32,7 @@ class ReadThroughAdapter implements CacheAdapter {
     private static final long RETRY_DELAY_MILLIS = 20;
 
     private final Lockstep redis;
+    final CachedDatabase database;
     final Map<CacheKind, ReadThrough<Integer, String>> caches = new EnumMap<>(CacheKind.class);
 
     ReadThroughAdapter(ProcessSetup setup, Agreement agreement) throws SQLException {
@@ -39,7 +43,7 @@ class ReadThroughAdapter implements CacheAdapter {
         redis = Lockstep.builder(setup.redisUri())
                 .clientResources(setup.resources())
                 .connect();
-        CachedDatabase database = CachedDatabase.of(redis, setup.pool());
+        database = CachedDatabase.of(redis, setup.pool());
         // Set the URL for reading the replication log. It needs no separate user or password.
         database.followAs(setup.logUrl(), null, null);
         for (CacheKind kind : CacheKind.values()) {
@@ -62,7 +66,11 @@ class ReadThroughAdapter implements CacheAdapter {
         };
     }
 
-    private ReadThrough<Integer, String> cacheOf(int row) {
+    Stream<ReadThrough<Integer, String>> allCaches() {
+        return caches.values().stream();
+    }
+
+    ReadThrough<Integer, String> cacheOf(int row) {
         return Objects.requireNonNull(caches.get(CacheKind.of(row)));
     }
 
@@ -73,7 +81,11 @@ class ReadThroughAdapter implements CacheAdapter {
 
     @Override
     public Map<Integer, String> getAll(List<Integer> rows) {
-        return cacheOf(rows.get(0)).getAll(rows);
+        Map<Integer, String> values = new LinkedHashMap<>();
+        rows.stream()
+                .collect(Collectors.groupingBy(this::cacheOf, LinkedHashMap::new, Collectors.toList()))
+                .forEach((cache, its) -> values.putAll(cache.getAll(its)));
+        return values;
     }
 
     @Override
@@ -117,7 +129,7 @@ class ReadThroughAdapter implements CacheAdapter {
 
     @Override
     public Counts counts() {
-        return caches.values().stream()
+        return allCaches()
                 .map(ReadThrough::stats)
                 .map(stats -> new Counts(stats.hits(), stats.nearHits(), stats.refreshes()))
                 .reduce(Counts.NONE, Counts::plus);
@@ -125,7 +137,7 @@ class ReadThroughAdapter implements CacheAdapter {
 
     @Override
     public long replicaLoadCount() {
-        return caches.values().stream().mapToLong(ReadThrough::replicaAnswers).sum();
+        return allCaches().mapToLong(ReadThrough::replicaAnswers).sum();
     }
 
     @Override
