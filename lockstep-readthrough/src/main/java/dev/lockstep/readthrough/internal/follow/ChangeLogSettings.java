@@ -6,10 +6,13 @@ import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
 import dev.lockstep.readthrough.internal.log.GateSql;
 import dev.lockstep.readthrough.internal.log.Login;
 import dev.lockstep.readthrough.internal.log.Rule;
+import dev.lockstep.readthrough.internal.log.MysqlTlsSettings;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;
+import dev.lockstep.readthrough.internal.support.Warnings;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
+import java.util.function.Supplier;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
@@ -33,6 +36,7 @@ public final class ChangeLogSettings {
     private static final long MIN_SLOT_WAL_BYTES = 16L << 20;
 
     private final DataSource dataSource;
+    private final Warnings warnings = new Warnings();
     private volatile LoginOverride loginOverride = new LoginOverride(null, null, null);
     private volatile long maxSlotWalBytes = 1L << 30;
 
@@ -78,10 +82,18 @@ public final class ChangeLogSettings {
         Dialect dialect = gate.dialect();
         try (Connection connection = dataSource.getConnection()) {
             Login defaultLogin = Login.fromMetaData(connection, dialect.isMysql());
+            Supplier<Login> logins = () ->
+                    Login.of(dataSource, defaultLogin, loginOverride.url, loginOverride.user, loginOverride.password);
+            String weakening = dialect.isMysql()
+                    ? MysqlTlsSettings.describeWeakening(
+                            connection, Login.of(dataSource, defaultLogin, null, null, null), logins.get())
+                    : null;
+            if (weakening != null) {
+                warnings.warnOnce("{}", weakening);
+            }
             return new ChangeLogFactory(
                     dialect.isMysql(),
-                    () -> Login.of(
-                            dataSource, defaultLogin, loginOverride.url, loginOverride.user, loginOverride.password),
+                    logins,
                     ChangeLogFactory.schemasOf(connection, dialect.isMysql()),
                     new GateSql(
                             gate.schema(),

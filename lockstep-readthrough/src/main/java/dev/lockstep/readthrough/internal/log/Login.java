@@ -28,19 +28,22 @@ public record Login(
      * Builds a login from the given URL, user and password. For each that is null it uses the DataSource's setting, if accessible. Call it
      * before each connection, since a password may have changed.
      *
-     * @param fallback the URL and user from a connection's metadata
+     * @param fallback what a connection of the DataSource reports
      */
     public static Login of(
             DataSource source, Login fallback, @Nullable String url, @Nullable String user, @Nullable String password) {
         Object pool = unwrapped(source);
         Properties driverProperties = new Properties();
+        if (url == null) {
+            driverProperties.putAll(fallback.driverProperties);
+        }
         if (invokeFirstGetter(pool, "getDataSourceProperties", "getConnectionProperties")
                 instanceof Properties poolProperties) {
             poolProperties.forEach((name, value) -> driverProperties.setProperty(name.toString(), value.toString()));
         }
         String address =
                 url != null ? url : nonEmptyOr(invokeFirstGetter(pool, "getJdbcUrl", "getUrl", "getURL"), fallback.url);
-        Login login = new Login(String.valueOf(address), null, null, driverProperties);
+        Login login = new Login(withoutMaskedSecrets(String.valueOf(address)), null, null, driverProperties);
         if (user != null) { // credentials in the URL would override this user
             driverProperties.remove("password");
             return new Login(
@@ -59,12 +62,13 @@ public record Login(
                 driverProperties);
     }
 
-    /** The URL and user that a connection of this DataSource reports. */
+    /** The URL, the user and the TLS properties that a connection of this DataSource reports. */
     public static Login fromMetaData(Connection connection, boolean isMysql) throws SQLException {
         DatabaseMetaData metaData = connection.getMetaData();
         // MySQL's driver adds the client's host.
         String user = isMysql ? metaData.getUserName().replaceFirst("@[^@]*$", "") : metaData.getUserName();
-        return new Login(metaData.getURL(), user, null, new Properties());
+        return new Login(
+                metaData.getURL(), user, null, isMysql ? MysqlTlsSettings.propertiesOf(connection) : new Properties());
     }
 
     /** Whether a server answers. A refusal of the login is an answer, so the password need not be known. */
@@ -118,6 +122,13 @@ public record Login(
 
     private static @Nullable String nonEmptyOr(@Nullable Object value, @Nullable String otherwise) {
         return value instanceof String text && !text.isEmpty() ? text : otherwise;
+    }
+
+    /** MariaDB's driver reports a URL with asterisks for passwords, which would override the real ones. */
+    private static String withoutMaskedSecrets(String url) {
+        return url.startsWith("jdbc:mariadb:")
+                ? url.replaceAll("(?<=[?&])\\w*[pP]assword=\\*\\*\\*(&|$)", "").replaceFirst("[?&]$", "")
+                : url;
     }
 
     private static String withoutParameter(String url, String parameter) {
@@ -176,6 +187,6 @@ public record Login(
     /** Without anything that may be a secret. */
     @Override
     public String toString() {
-        return url.replaceFirst("[?;(].*", "").replaceFirst("//.*@", "//");
+        return url.replaceFirst("(?s)[?;(].*", "").replaceFirst("//.*@", "//");
     }
 }

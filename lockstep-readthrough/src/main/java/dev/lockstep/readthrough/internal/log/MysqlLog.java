@@ -2,6 +2,7 @@ package dev.lockstep.readthrough.internal.log;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.SQLInvalidAuthorizationSpecException;
 import java.sql.Statement;
 import java.util.HashMap;
 import java.util.List;
@@ -100,7 +101,8 @@ final class MysqlLog implements ChangeLog {
                 openBinlog(login);
             }
         } catch (SQLException e) {
-            if ("42000".equals(e.getSQLState()) || "28000".equals(e.getSQLState())) {
+            if (!(e instanceof SQLInvalidAuthorizationSpecException)
+                    && ("42000".equals(e.getSQLState()) || "28000".equals(e.getSQLState()))) {
                 addMissingReplicationPrivilege(problems);
             } else {
                 problems.add(String.valueOf(e.getMessage()));
