@@ -2,6 +2,7 @@ package dev.lockstep.readthrough;
 
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.readthrough.internal.assembly.CacheFactory;
+import dev.lockstep.readthrough.internal.follow.GateFailures;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.jdbc.Dialect;
 import dev.lockstep.readthrough.internal.primary.ConnectionChecks;
@@ -213,7 +214,19 @@ public final class CachedDatabase implements AutoCloseable {
             checkRedis();
         }
         return new ReadThrough<>(cacheFactory.createCache(
-                name, Namespace.of(namespace).name(), loader, config, neverOlder ? getOrCreateTransactions() : null));
+                name, Namespace.of(namespace).name(), loader, config, neverOlder ? openGate(name, config) : null));
+    }
+
+    private WriterTransactions openGate(String cache, CacheConfig<?> config) throws SQLException {
+        try {
+            return getOrCreateTransactions();
+        } catch (DatabaseException e) {
+            CacheConfig.FollowSpec follow = config.followSpec();
+            throw follow == null
+                    ? e
+                    : new GateFailures(dedicatedSource, cacheFactory.changeLogSettings(), timeAndRandom)
+                            .complete(e, cache, follow.rules());
+        }
     }
 
     /**

@@ -69,7 +69,8 @@ class FollowSetUpIT {
 
     /** Runs what the message prints, one statement after the other, as an administrator would paste it. */
     private static void mend(TestDatabase database, String refusal, Runnable afterEach) {
-        List<String> statements = refusal.lines().skip(1).toList();
+        List<String> statements =
+                refusal.lines().filter(line -> line.endsWith(";")).toList();
         assertThat(statements).as(refusal).isNotEmpty();
         for (String statement : statements) {
             database.run(statement);
@@ -91,9 +92,6 @@ class FollowSetUpIT {
             pod.caches.followAs(null, name, PASSWORD);
             Runnable tableTakesUpdates = () -> database.run("update t set v = 1");
             mend(database, refusal(pod, "t(id)"), tableTakesUpdates);
-            if (IS_MYSQL) { // only now can the user see the foreign key
-                mend(database, refusal(pod, "t(id)"), tableTakesUpdates);
-            }
             ReadThrough<String, String> cache = pod.following("mended", "t(id)", ROW);
             fill(cache, "1");
             database.run("update t set v = 2");

@@ -2,16 +2,20 @@ package dev.lockstep.readthrough.internal.follow;
 
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.jdbc.Dialect;
+import dev.lockstep.readthrough.internal.log.Application;
 import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
 import dev.lockstep.readthrough.internal.log.GateSql;
 import dev.lockstep.readthrough.internal.log.Login;
 import dev.lockstep.readthrough.internal.log.Rule;
 import dev.lockstep.readthrough.internal.log.MysqlTlsSettings;
+import dev.lockstep.readthrough.internal.log.Rule;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;
 import dev.lockstep.readthrough.internal.support.Warnings;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +40,7 @@ public final class ChangeLogSettings {
     private static final long MIN_SLOT_WAL_BYTES = 16L << 20;
 
     private final DataSource dataSource;
+    private final Set<Rule> refusedRules = ConcurrentHashMap.newKeySet();
     private final Warnings warnings = new Warnings();
     private volatile LoginOverride loginOverride = new LoginOverride(null, null, null);
     private volatile long maxSlotWalBytes = 1L << 30;
@@ -79,15 +84,22 @@ public final class ChangeLogSettings {
     }
 
     public ChangeLogFactory createLogFactory(DatabaseGate gate, TimeAndRandom timeAndRandom) throws SQLException {
-        Dialect dialect = gate.dialect();
+        return createLogFactory(gate.dialect(), gate.schema(), timeAndRandom);
+    }
+
+    DataSource dataSource() {
+        return dataSource;
+    }
+
+    /** @param schema that of Lockstep's tables */
+    ChangeLogFactory createLogFactory(Dialect dialect, String schema, TimeAndRandom timeAndRandom) throws SQLException {
         try (Connection connection = dataSource.getConnection()) {
             Login defaultLogin = Login.fromMetaData(connection, dialect.isMysql());
             Supplier<Login> logins = () ->
                     Login.of(dataSource, defaultLogin, loginOverride.url, loginOverride.user, loginOverride.password);
-            String weakening = dialect.isMysql()
-                    ? MysqlTlsSettings.describeWeakening(
-                            connection, Login.of(dataSource, defaultLogin, null, null, null), logins.get())
-                    : null;
+            Login ofPool = Login.of(dataSource, defaultLogin, null, null, null);
+            String weakening =
+                    dialect.isMysql() ? MysqlTlsSettings.describeWeakening(connection, ofPool, logins.get()) : null;
             if (weakening != null) {
                 warnings.warnOnce("{}", weakening);
             }
@@ -95,9 +107,10 @@ public final class ChangeLogSettings {
                     dialect.isMysql(),
                     logins,
                     ChangeLogFactory.schemasOf(connection, dialect.isMysql()),
+                    new Application(dataSource, ofPool.toString(), refusedRules),
                     new GateSql(
-                            gate.schema(),
-                            dialect.qualifiedTable(gate.schema(), "lockstep_gate"),
+                            schema,
+                            dialect.qualifiedTable(schema, "lockstep_gate"),
                             dialect.serverIdExpression(),
                             dialect.refusesWritesExpression()),
                     () -> maxSlotWalBytes,

@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
  * Creates readers of one database's change log (WAL or binlog), and holds what they share.
  *
  * @param schemas the application's search path for unqualified table names
+ * @param application serves only the check of the set-up
  * @param gateSql how to query the gate, the cache's state row in {@code lockstep_gate}
  * @param maxSlotWalBytes how much WAL a PostgreSQL replication slot may retain
  * @param nanoClock monotonic nanoseconds
@@ -22,12 +23,18 @@ public record ChangeLogFactory(
         boolean isMysql,
         Supplier<Login> logins,
         List<String> schemas,
+        Application application,
         GateSql gateSql,
         LongSupplier maxSlotWalBytes,
         LongSupplier nanoClock,
         DoubleSupplier random) {
 
     static final String URL_SETTING_HINT = "see lockstep.follow.url, or CachedDatabase.followAs";
+
+    static final String LOGIN_HINT =
+            "Check its user and password: lockstep.follow.username and .password, or CachedDatabase.followAs";
+
+    static final String GATE_ACCESS_PREFIX = "The follower cannot use the table ";
 
     private static final int ER_LOCK_WAIT_TIMEOUT = 1205;
 
@@ -49,11 +56,15 @@ public record ChangeLogFactory(
     public ChangeLog newLog(Map<String, List<Rule>> rulesByCache, @Nullable TableDiscovery discovery)
             throws WrongSetUpException {
         if (isMysql) {
-            requireClass(BINLOG_CLIENT, "io.debezium:mysql-binlog-connector-java:0.41.5");
             return new MysqlLog(this, rulesByCache, discovery);
         }
         requireClass("org.postgresql.PGConnection", "org.postgresql:postgresql");
         return new PostgresLog(this, rulesByCache, discovery);
+    }
+
+    /** Not a condition of {@link #newLog}, since the rest of the set-up can be checked without the library. */
+    static void requireBinlogLibrary() throws WrongSetUpException {
+        requireClass(BINLOG_CLIENT, "io.debezium:mysql-binlog-connector-java:0.41.5");
     }
 
     private static void requireClass(String type, String dependency) throws WrongSetUpException {
@@ -71,8 +82,7 @@ public record ChangeLogFactory(
     }
 
     String gateAccessMessage(SQLException cause) {
-        return "The follower cannot use the table " + gateSql.table() + " ("
-                + String.valueOf(cause.getMessage()).lines().findFirst().orElse("") + ")";
+        return GATE_ACCESS_PREFIX + gateSql.table() + " (" + SetUpProblems.describe(cause) + ")";
     }
 
     /** Parses the result of {@link #gateQuery}: the state, the server, and whether it refuses writes. Throws if it does. */

@@ -2,6 +2,7 @@ package dev.lockstep.readthrough.internal.log;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.SQLInvalidAuthorizationSpecException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -12,20 +13,39 @@ final class LogResources implements AutoCloseable {
     /** The reader's statements are short, so a server that is silent for this long is considered dead. */
     static final int NETWORK_TIMEOUT_MILLIS = 10_000;
 
+    private static final int ER_HOST_NOT_PRIVILEGED = 1130;
+
     private final List<AutoCloseable> resources = new ArrayList<>();
     private boolean closed;
 
+    /** @throws SQLInvalidAuthorizationSpecException if the server answers, but refuses this login */
     Connection open(Login login, Map<String, String> settings) throws SQLException {
         Connection connection;
         try {
             connection = login.connect(settings);
         } catch (SQLException e) {
-            throw new SQLException(
-                    "The follower cannot connect to " + login + ": " + e.getMessage(), e.getSQLState(), e);
+            String message = "The follower cannot connect to " + login + ": " + e.getMessage();
+            // 42501: no CONNECT privilege. 08004: PostgreSQL asks for a password, and there is none.
+            boolean isRefusal = String.valueOf(e.getSQLState()).matches("28...|42501|08004")
+                    || e.getErrorCode() == ER_HOST_NOT_PRIVILEGED;
+            throw isRefusal
+                    ? new SQLInvalidAuthorizationSpecException(message, e.getSQLState(), e)
+                    : new SQLException(message, e.getSQLState(), e);
         }
         add(() -> connection.abort(Runnable::run));
         connection.setNetworkTimeout(Runnable::run, NETWORK_TIMEOUT_MILLIS);
         connection.setAutoCommit(true);
+        return connection;
+    }
+
+    /** Takes a connection in autocommit from the application's pool. The caller must not change its session. */
+    Connection borrow(Application application) throws SQLException {
+        Connection connection = application.dataSource().getConnection();
+        add(connection);
+        if (!connection.getAutoCommit()) {
+            connection.setAutoCommit(true);
+            add(() -> connection.setAutoCommit(false));
+        }
         return connection;
     }
 

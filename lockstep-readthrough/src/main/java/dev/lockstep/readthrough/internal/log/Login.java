@@ -9,6 +9,7 @@ import java.sql.Driver;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Properties;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -133,6 +134,12 @@ public record Login(
 
     private static String withoutParameter(String url, String parameter) {
         return url.replaceAll("(?<=[?&])" + parameter + "=[^&]*&?", "").replaceFirst("[?&]$", "");
+    }
+
+    /** Empty if unknown. */
+    String userName() {
+        boolean isInUrl = !withoutParameter(url, "user").equals(url);
+        return Objects.toString(isInUrl || user == null ? setting("user") : user, "");
     }
 
     Login withoutDatabase() {

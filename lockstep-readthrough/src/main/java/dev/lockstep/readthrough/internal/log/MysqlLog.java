@@ -33,7 +33,7 @@ final class MysqlLog implements ChangeLog {
 
     private static final String SETTINGS_QUERY = """
             show global variables where variable_name in ('version', 'log_bin', 'binlog_format', 'binlog_order_commits', 'binlog_row_image',
-              'log_bin_compress', 'binlog_row_value_options', 'wsrep_on', 'log_slave_updates')""";
+              'log_bin_compress', 'binlog_row_value_options', 'wsrep_on', 'log_slave_updates', 'basedir', 'aurora_version')""";
 
     private final ChangeLogFactory factory;
     /** The tables and key columns that each cache depends on. */
@@ -81,34 +81,22 @@ final class MysqlLog implements ChangeLog {
     public CheckResult check(Consumer<String> warnings) throws SQLException, InterruptedException {
         Login login = factory.logins().get();
         SetUpProblems problems = new SetUpProblems();
-        connect(login, problems);
-        String gateTable = factory.gateSql().table();
-        try {
-            Row.queryAll(connection(), factory.gateQuery());
-            // EXPLAIN tests the write privileges without writing.
-            Row.executeUnprepared(connection(), "explain " + insertHeartbeatRowSql());
-            Row.executeUnprepared(connection(), "explain update " + gateTable + " set version = 0 where id = 2");
-        } catch (SQLException e) {
-            if (ChangeLogFactory.isLockTimeout(e)) {
-                throw e;
-            }
-            problems.add(
-                    factory.gateAccessMessage(e), "grant select, insert, update on " + gateTable + " to " + account);
+        Access access = connectForCheck(login, problems);
+        if (access != Access.OTHER_ACCOUNT) {
+            checkGate(problems);
         }
         ResolvedRules resolved = readTableMetadata(rulesByCache, problems).rules();
-        try {
-            if (hasSetting("log_bin", "ON")) {
-                openBinlog(login);
-            }
-        } catch (SQLException e) {
-            if (!(e instanceof SQLInvalidAuthorizationSpecException)
-                    && ("42000".equals(e.getSQLState()) || "28000".equals(e.getSQLState()))) {
-                addMissingReplicationPrivilege(problems);
-            } else {
-                problems.add(String.valueOf(e.getMessage()));
-            }
+        if (access == Access.OTHER_ACCOUNT) {
+            setUp(problems).grantTables(connection(), rulesByCache, List.of());
+        } else if (access == Access.OWN_LOGIN
+                && problems.preventsStart()
+                && !resolved.errorsByCache().isEmpty()) {
+            setUp(problems).grantHiddenTables(connection(), resources, rulesByCache);
         }
-        problems.throwIfFatal();
+        if (!checkBinlog(access == Access.OWN_LOGIN ? login : null, problems) && access != Access.OTHER_ACCOUNT) {
+            setUp(problems).checkReplicationGrant(connection());
+        }
+        problems.reportIfFatal(factory.application());
         problems.warnings().forEach(warnings);
         Map.of(
                         "log_bin_compress", "ON",
@@ -126,10 +114,75 @@ final class MysqlLog implements ChangeLog {
                         .server());
     }
 
-    private void addMissingReplicationPrivilege(SetUpProblems problems) {
-        problems.add(
-                "The user " + account + " may not read the log",
-                "grant replication slave, replication client on *.* to " + account);
+    private MysqlSetUp setUp(SetUpProblems problems) {
+        return new MysqlSetUp(settings, account, factory, problems);
+    }
+
+    /** How a check reaches the server. If that refuses the follower's login, it goes on with a connection of the application. */
+    private enum Access {
+        OWN_LOGIN,
+        SAME_ACCOUNT,
+        OTHER_ACCOUNT
+    }
+
+    private Access connectForCheck(Login login, SetUpProblems problems) throws SQLException {
+        try {
+            connect(login, problems);
+            return Access.OWN_LOGIN;
+        } catch (SQLInvalidAuthorizationSpecException refusal) {
+            problems.add(SetUpProblems.describe(refusal) + ". " + ChangeLogFactory.LOGIN_HINT);
+        }
+        connection = resources.borrow(factory.application());
+        readServer(problems);
+        String user = MysqlTables.Table.quote(login.userName());
+        if (account.startsWith(user + "@")) {
+            readFilters(problems);
+            return Access.SAME_ACCOUNT;
+        }
+        account = user + "@`%`";
+        setUp(problems).grantAll();
+        return Access.OTHER_ACCOUNT;
+    }
+
+    private void checkGate(SetUpProblems problems) throws SQLException {
+        try {
+            Row.queryAll(connection(), factory.gateQuery());
+            // EXPLAIN tests the write privileges without writing.
+            Row.executeUnprepared(connection(), "explain " + insertHeartbeatRowSql());
+            Row.executeUnprepared(
+                    connection(), "explain update " + factory.gateSql().table() + " set version = 0 where id = 2");
+        } catch (SQLException e) {
+            if (ChangeLogFactory.isLockTimeout(e)) {
+                throw e;
+            }
+            problems.add(factory.gateAccessMessage(e), setUp(problems).grantGateSql());
+        }
+    }
+
+    /**
+     * Opens the binlog as far as possible. Returns whether that has tested the privilege to read it.
+     *
+     * @param login null if the server refuses it
+     */
+    private boolean checkBinlog(@Nullable Login login, SetUpProblems problems) throws InterruptedException {
+        boolean hasLog = hasSetting("log_bin", "ON");
+        try {
+            ChangeLogFactory.requireBinlogLibrary();
+            if (login == null) {
+                return false;
+            }
+            openBinlog(login); // without a log, it still tests TLS and the login
+        } catch (WrongSetUpException | SQLInvalidAuthorizationSpecException e) {
+            problems.add(SetUpProblems.describe(e));
+            return false;
+        } catch (SQLException e) {
+            if ("42000".equals(e.getSQLState()) || "28000".equals(e.getSQLState())) {
+                setUp(problems).addMissingReplicationPrivilege(SetUpProblems.describe(e));
+            } else if (hasLog) {
+                problems.add(SetUpProblems.describe(e));
+            }
+        }
+        return hasLog;
     }
 
     private void connect(Login login, SetUpProblems problems) throws SQLException {
@@ -138,34 +191,18 @@ final class MysqlLog implements ChangeLog {
         Row.executeUnprepared(
                 connection(),
                 "set session sql_mode = '', sql_quote_show_create = 1, lock_wait_timeout = 5, innodb_lock_wait_timeout = 5");
+        readServer(problems);
+        readFilters(problems);
+    }
+
+    private void readServer(SetUpProblems problems) throws SQLException {
         Row.executeUnprepared(connection(), SETTINGS_QUERY)
                 .forEach(row -> settings.put(row.text(0).toLowerCase(Locale.ROOT), row.text(1)));
         String user = Row.queryOne(connection(), "select current_user()").text(0);
         int at = user.lastIndexOf('@');
         account =
                 MysqlTables.Table.quote(user.substring(0, at)) + "@" + MysqlTables.Table.quote(user.substring(at + 1));
-        if (!hasSetting("log_bin", "ON")) {
-            problems.add(
-                    "The server writes no binary log. Set log_bin and binlog_format = ROW in its configuration, and restart it");
-            return;
-        }
-        if (!hasSetting("binlog_format", "ROW")) {
-            problems.add(
-                    "binlog_format is " + settings.get("binlog_format")
-                            + "; expected ROW, also in the server's configuration."
-                            + " Open connections keep the old format",
-                    "set global binlog_format = 'ROW'");
-        }
-        if (hasSetting("binlog_order_commits", "OFF")) {
-            problems.add(
-                    "binlog_order_commits is OFF, so a follower cannot tell when a commit is visible",
-                    "set persist binlog_order_commits = ON");
-        }
-        if (hasSetting("wsrep_on", "ON") && !hasSetting("log_slave_updates", "ON")) {
-            problems.add(
-                    "The log lacks the changes of the other Galera nodes. Set log_slave_updates in the server's configuration");
-        }
-        readFilters(problems);
+        setUp(problems).checkServer();
     }
 
     private void readFilters(SetUpProblems problems) throws SQLException {
@@ -183,7 +220,7 @@ final class MysqlLog implements ChangeLog {
             if (!"42000".equals(e.getSQLState())) {
                 throw e;
             }
-            addMissingReplicationPrivilege(problems);
+            setUp(problems).addMissingReplicationPrivilege(SetUpProblems.describe(e));
         }
         if (!isLogged.test(factory.gateSql().schema())) {
             problems.add("binlog_do_db or binlog_ignore_db leaves the table "

@@ -129,7 +129,8 @@ record PostgresCatalog(PostgresQueries queries) {
 
     private static final String IDENTITY_INDEX_QUERY = """
         select format('lockstep_%s_%s', attrelid, left(md5(string_agg(attname, ',' order by attnum)), 6)), string_agg(quote_ident(attname), ', ' order by attnum)
-        from pg_attribute a where attrelid = ?::oid and (attnum = any (?::int2[]) or exists (select from pg_index
+        from pg_attribute a where attrelid = ?::oid and (attnum = any (?::int2[])
+          or (attnum = any (?::int2[]) and attnotnull and attgenerated = '') or exists (select from pg_index
           where indrelid = attrelid and (indisprimary or indisreplident) and attnum = any (indkey::int2[])))
         group by attrelid having bool_and(attnotnull and attgenerated = '')""";
 
@@ -225,13 +226,16 @@ record PostgresCatalog(PostgresQueries queries) {
     /**
      * The SQL that makes a unique index the replica identity, over the primary key, the current identity and these columns. Empty if the
      * table allows no such index.
+     *
+     * @param ofOtherRules are included where possible, since a table has only one identity
      */
-    List<String> identityIndexSql(Table table, List<Column> columns) throws SQLException {
+    List<String> identityIndexSql(Table table, List<Column> columns, List<Column> ofOtherRules) throws SQLException {
         List<Row> index = table.hasPrimaryKey()
                 ? queries.queryAll(
                         IDENTITY_INDEX_QUERY,
                         table.oid(),
-                        array(columns.stream().map(Column::position)))
+                        array(columns.stream().map(Column::position)),
+                        array(ofOtherRules.stream().map(Column::position)))
                 : List.of();
         if (index.isEmpty()) {
             return List.of();

@@ -3,6 +3,7 @@ package dev.lockstep.readthrough.internal.log;
 import java.nio.ByteBuffer;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.SQLInvalidAuthorizationSpecException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -98,36 +99,19 @@ final class PostgresLog implements ChangeLog {
     public CheckResult check(Consumer<String> warnings) throws SQLException {
         Login login = factory.logins().get();
         SetUpProblems problems = new SetUpProblems();
-        connect(login, problems);
-        String user = queries().queryOne("select quote_ident(current_user)").text(0);
-        try {
-            queries().queryAll(factory.gateQuery());
-        } catch (SQLException e) {
-            if (ChangeLogFactory.isLockTimeout(e)) {
-                throw e;
-            }
-            String gate = factory.gateSql().table();
-            problems.add(
-                    factory.gateAccessMessage(e),
-                    "grant usage on schema " + gate.substring(0, gate.lastIndexOf('.')) + " to " + user,
-                    "grant select on " + gate + " to " + user);
-        }
-        try {
-            resources.open(login, REPLICATION_PROPERTIES);
-        } catch (SQLException e) {
-            if (queries()
-                    .queryOne("select not (rolreplication or rolsuper) from pg_roles where rolname = current_user")
-                    .isTrue(0)) {
-                problems.add("The user " + user + " may not read the log", "alter role " + user + " replication");
-            } else if (!"53300".equals(e.getSQLState())) { // too many connections, as when many pods start at once
-                problems.add(e.getMessage()
-                        + ". Expected an address that takes connections for replication, without a pooler: "
-                        + ChangeLogFactory.URL_SETTING_HINT);
-            }
-        }
-        ResolvedRules resolved = PostgresTables.read(queries(), factory.schemas(), rulesByCache, problems)
+        checkLogin(login, problems);
+        ResolvedRules resolved = PostgresTables.read(
+                        queries(),
+                        factory.schemas(),
+                        rulesByCache,
+                        factory.application().refusedRules(),
+                        problems)
                 .rules();
-        problems.throwIfFatal();
+        if (problems.preventsStart()) {
+            rulesByCache.values().forEach(factory.application().refusedRules()::addAll);
+            new PostgresSetUp(queries(), factory, problems).addOwnerNote();
+        }
+        problems.reportIfFatal(factory.application());
         problems.warnings().forEach(warnings);
         return new CheckResult(
                 resolved,
@@ -135,27 +119,36 @@ final class PostgresLog implements ChangeLog {
                         .server());
     }
 
+    /** If the server refuses the follower's login, the check goes on with a connection of the application. */
+    private void checkLogin(Login login, SetUpProblems problems) throws SQLException {
+        try {
+            connect(login, problems);
+        } catch (SQLInvalidAuthorizationSpecException refusal) {
+            use(resources.borrow(factory.application()), problems);
+            new PostgresSetUp(queries(), factory, problems).addRefusedLogin(login, refusal);
+            return;
+        }
+        PostgresSetUp setUp = new PostgresSetUp(queries(), factory, problems);
+        setUp.checkGate();
+        try {
+            resources.open(login, REPLICATION_PROPERTIES);
+        } catch (SQLException e) {
+            setUp.addReplicationFailure(e);
+        }
+    }
+
     private void connect(Login login, SetUpProblems problems) throws SQLException {
-        queries = new PostgresQueries(resources.open(login, QUERY_PROPERTIES));
+        use(resources.open(login, QUERY_PROPERTIES), problems);
+    }
+
+    private void use(Connection connection, SetUpProblems problems) throws SQLException {
+        queries = new PostgresQueries(connection);
         if (queries().connection().getMetaData().getDatabaseMajorVersion() < 14) {
             throw new WrongSetUpException(
                     "This is PostgreSQL " + queries().connection().getMetaData().getDatabaseProductVersion()
                             + ". Expected 14 or later, whose log can carry a follower's marks.");
         }
-        Row settings = queries()
-                .queryOne("select current_setting('wal_level'), '0' in (current_setting('max_replication_slots'),"
-                        + " current_setting('max_wal_senders'))");
-        if (!settings.text(0).equals("logical")) {
-            problems.add(
-                    "wal_level is " + settings.text(0) + "; expected logical, which takes a restart of PostgreSQL",
-                    "alter system set wal_level = logical");
-        }
-        if (settings.isTrue(1)) {
-            problems.add(
-                    "max_replication_slots or max_wal_senders is 0; expected room for two followers, which takes a restart",
-                    "alter system set max_replication_slots = 10",
-                    "alter system set max_wal_senders = 10");
-        }
+        new PostgresSetUp(queries(), factory, problems).checkServer();
         checkStandbys(problems);
     }
 

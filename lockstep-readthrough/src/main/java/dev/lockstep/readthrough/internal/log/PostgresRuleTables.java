@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -54,6 +55,20 @@ final class PostgresRuleTables {
     /** The columns of this table that any of the rules may name. */
     List<Column> candidateColumns(Table table) {
         return columnsByOid.getOrDefault(table.oid(), List.of());
+    }
+
+    /** The columns of this table that are part of a key in any of the rules. */
+    List<Column> keyColumnsOfAllRules(Table table) {
+        List<String> rootOids = allTables.stream()
+                .filter(other -> other.oid().equals(table.oid()))
+                .map(Table::rootOid)
+                .toList();
+        return rootsByRule.keySet().stream()
+                .filter(rule -> rootOids.stream().anyMatch(roots(rule)::containsKey))
+                .map(rule -> RuleResolution.findColumns(rule, candidateColumns(table), true))
+                .filter(Objects::nonNull)
+                .flatMap(List::stream)
+                .toList();
     }
 
     private Map<String, String> findRoots(Rule rule, List<Row> relations) {

@@ -4,11 +4,13 @@ import dev.lockstep.readthrough.internal.log.PostgresCatalog.Table;
 import dev.lockstep.readthrough.internal.log.RuleResolution.Column;
 import java.sql.SQLException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,18 +49,32 @@ record PostgresTables(
     static PostgresTables read(
             PostgresQueries queries, List<String> schemas, Map<String, List<Rule>> rulesByCache, SetUpProblems problems)
             throws SQLException {
+        return read(queries, schemas, rulesByCache, List.of(), problems);
+    }
+
+    /** @param otherRules are not resolved, but a replica identity that the SQL suggests also serves them */
+    static PostgresTables read(
+            PostgresQueries queries,
+            List<String> schemas,
+            Map<String, List<Rule>> rulesByCache,
+            Collection<Rule> otherRules,
+            SetUpProblems problems)
+            throws SQLException {
         PostgresCatalog catalog = new PostgresCatalog(queries);
         List<Row> publication = catalog.publication();
+        PostgresPublication publicationState = PostgresPublication.of(catalog, publication);
         StringBuilder fingerprint = new StringBuilder(publication.toString());
         Map<Integer, List<Dependency>> dependenciesByOid = new HashMap<>();
         ChangeLog.ResolvedRules rules = new ChangeLog.ResolvedRules(new HashMap<>(), new HashMap<>());
         PostgresRuleTables tables = new PostgresRuleTables(
                 catalog,
                 schemas,
-                rulesByCache.values().stream().flatMap(List::stream).toList());
+                Stream.concat(rulesByCache.values().stream().flatMap(List::stream), otherRules.stream())
+                        .toList());
         for (Map.Entry<String, List<Rule>> cache : new TreeMap<>(rulesByCache).entrySet()) {
-            RuleResolver resolver = new RuleResolver(catalog, tables, schemas, cache.getKey(), fingerprint);
-            resolver.checkPublication(publication);
+            RuleResolver resolver =
+                    new RuleResolver(catalog, tables, schemas, cache.getKey(), publicationState, fingerprint);
+            publicationState.report(resolver.result.problems);
             for (Rule rule : cache.getValue()) {
                 resolver.resolve(rule);
             }
@@ -81,32 +97,23 @@ record PostgresTables(
         private final PostgresRuleTables tables;
         private final List<String> schemas;
 
+        private final Map<String, Boolean> safetyByRootOid = new HashMap<>();
+        private final PostgresPublication publication;
         private final StringBuilder fingerprint;
-        private boolean publicationOptionsValid = true;
 
         RuleResolver(
                 PostgresCatalog catalog,
                 PostgresRuleTables tables,
                 List<String> schemas,
                 String cache,
+                PostgresPublication publication,
                 StringBuilder fingerprint) {
             this.catalog = catalog;
             this.tables = tables;
             this.schemas = schemas;
             this.result = new RuleResolution(cache);
+            this.publication = publication;
             this.fingerprint = fingerprint;
-        }
-
-        void checkPublication(List<Row> publication) {
-            if (publication.isEmpty()) {
-                result.problems.add("The database has no publication lockstep", "create publication lockstep");
-            } else if (!publication.get(0).isTrue(0)) {
-                publicationOptionsValid = false;
-                result.problems.add(
-                        "The publication lockstep leaves out some kinds of change, or hides partitions",
-                        "alter publication lockstep set (publish = 'insert, update, delete, truncate',"
-                                + " publish_via_partition_root = false)");
-            }
         }
 
         void resolve(Rule rule) throws SQLException {
@@ -182,19 +189,24 @@ record PostgresTables(
                                 + " log. Name the ordinary tables that the values come from");
                 return;
             }
-            if (table.publishedRows().equals("filtered")) {
+            if (table.publishedRows().equals("filtered") && !publication.lacks(table)) {
                 problems.add(
                         rule,
                         "needs all rows of " + table.name() + ". Remove its filter from the publication lockstep");
             }
-            if (checkIdentity(rule, table, columns, problems)
-                    && table.publishedRows().isEmpty()
-                    && publicationOptionsValid) {
-                // Publishing a parent also publishes future partitions, whose updates fail unless they inherit a
-                // primary key.
-                problems.addUnpublishedTable(
-                        rule, root.isPartitioned() && root.hasPrimaryKey() ? root.name() : "only " + table.name());
+            if (checkIdentity(rule, table, columns, problems) && publication.lacks(table)) {
+                problems.addUnpublishedTable(rule, mayPublishWhole(rule, root) ? root.name() : "only " + table.name());
             }
+        }
+
+        /** Publishing a partitioned table also publishes all its partitions, including future ones. */
+        private boolean mayPublishWhole(Rule rule, Table root) {
+            return root.isPartitioned()
+                    && safetyByRootOid.computeIfAbsent(
+                            root.oid(),
+                            oid -> tables.tree(rule).stream()
+                                    .filter(table -> table.rootOid().equals(oid))
+                                    .allMatch(PostgresPublication::takesUpdatesWhenPublished));
         }
 
         /** Returns whether the table can be published safely once the suggested SQL has run. */
@@ -224,7 +236,7 @@ record PostgresTables(
                         "From PostgreSQL 18 on, a table with a full identity refuses updates once it gets a generated column. A unique index as its identity avoids that");
                 return true;
             }
-            List<String> sql = catalog.identityIndexSql(table, columns);
+            List<String> sql = catalog.identityIndexSql(table, columns, tables.keyColumnsOfAllRules(table));
             if (sql.isEmpty()) {
                 requirement +=
                         ". The table has generated columns, so its identity must be a unique index whose columns are all NOT NULL and not generated"

@@ -27,7 +27,6 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -36,7 +35,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -65,7 +63,7 @@ public final class DatabaseCaches
     private static final Logger log = LoggerFactory.getLogger(DatabaseCaches.class);
 
     private static final String MIGRATION_ADVICE =
-            " Flyway and Liquibase find that file on the class path. Or let the application create"
+            " Flyway and Liquibase find the migration on the class path. Or let the application create"
                     + " the tables: lockstep.database.create-tables=true";
 
     private final ConfigurableListableBeanFactory beans;
@@ -280,7 +278,8 @@ public final class DatabaseCaches
             } catch (DataAccessException refusal) {
                 throw new IllegalStateException(
                         "lockstep.database.create-tables=true, but the database refuses it ("
-                                + refusal.getMostSpecificCause().getMessage() + "). " + e.getMessage(),
+                                + String.valueOf(refusal.getMostSpecificCause().getMessage())
+                                        .replaceAll("\\s+", " ") + "). " + e.getMessage(),
                         refusal);
             }
             return source.caches().cacheIn(resolver.defaultNamespace(), resolver.cacheName(), spec);
@@ -390,13 +389,10 @@ public final class DatabaseCaches
         return opened;
     }
 
-    /** Their indented lines are SQL. Each statement comes once and at the end, so that all can be pasted together. */
     private static String mergeMessages(List<IllegalStateException> failures) {
-        return failures.stream()
-                .flatMap(failure -> String.valueOf(failure.getMessage()).lines())
-                .distinct()
-                .sorted(Comparator.comparing(line -> line.startsWith(" ")))
-                .collect(Collectors.joining("\n", "", "\n"));
+        return FailureMessages.merge(failures.stream()
+                .map(failure -> String.valueOf(failure.getMessage()))
+                .toList());
     }
 
     private static boolean tryOpen(CacheGroup group) {

@@ -1,0 +1,13 @@
+package dev.lockstep.readthrough.internal.log;
+
+import java.util.Set;
+import javax.sql.DataSource;
+
+/**
+ * What a check of the set-up takes from the application, to report in one start what would otherwise show only in the next.
+ *
+ * @param dataSource shows the server and the tables that the follower's own user cannot reach yet
+ * @param address names the database in messages, without secrets
+ * @param refusedRules those of the caches whose check has failed so far; thread-safe
+ */
+public record Application(DataSource dataSource, String address, Set<Rule> refusedRules) {}

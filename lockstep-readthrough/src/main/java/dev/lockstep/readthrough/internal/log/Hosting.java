@@ -1,0 +1,44 @@
+package dev.lockstep.readthrough.internal.log;
+
+import java.sql.SQLException;
+import java.util.Map;
+
+/** Who runs a database server, which decides how its settings are changed. Host names do not tell, since they may be aliases. */
+enum Hosting {
+    SELF_MANAGED("Add this to the server's configuration, under [mysqld], and restart it:"),
+    RDS("On Amazon RDS, set this in a custom DB parameter group of the instance, and reboot the instance:"),
+    AURORA("On Amazon Aurora, set this in a custom DB cluster parameter group, and reboot the writer instance:");
+
+    /** Introduces the settings that SQL cannot change for good. */
+    final String settingsHeading;
+
+    Hosting(String settingsHeading) {
+        this.settingsHeading = settingsHeading;
+    }
+
+    boolean isAmazon() {
+        return this != SELF_MANAGED;
+    }
+
+    /** @param variables the server's global variables, which every user may read */
+    static Hosting ofMysql(Map<String, String> variables) {
+        String installation = variables.getOrDefault("basedir", "");
+        if (variables.containsKey("aurora_version") || installation.contains("mysql_aurora")) {
+            return AURORA;
+        }
+        return installation.contains("/rdsdbbin/") ? RDS : SELF_MANAGED;
+    }
+
+    static Hosting ofPostgres(PostgresQueries queries) throws SQLException {
+        if (!queries.queryOne("select count(*) = 2 from pg_roles where rolname in ('rds_superuser', 'rds_replication')")
+                .isTrue(0)) {
+            return SELF_MANAGED;
+        }
+        try {
+            queries.queryAll("select aurora_version()"); // not every release lists it in pg_proc
+            return AURORA;
+        } catch (SQLException e) {
+            return RDS;
+        }
+    }
+}

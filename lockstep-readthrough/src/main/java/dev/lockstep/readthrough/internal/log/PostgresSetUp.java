@@ -1,0 +1,150 @@
+package dev.lockstep.readthrough.internal.log;
+
+import java.sql.SQLException;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Checks the settings of a PostgreSQL server and the follower's role, and reports what mends them on that kind of hosting. */
+record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpProblems problems) {
+
+    private static final String TOO_MANY_CONNECTIONS = "53300";
+
+    /** The client's IP address in a refusal, whatever the server's language is. */
+    private static final Pattern CLIENT_ADDRESS = Pattern.compile("\\d+(?:\\.\\d+){3}|[0-9a-f]*(?::[0-9a-f]*){2,7}");
+
+    /** Columns: 0 quoted name, 1 exists, 2 may replicate, 3 may connect, 4 may read the gate, 5 quoted database. */
+    private static final String ROLE_QUERY = """
+        select quote_ident(name), r.oid is not null,
+          rolreplication or rolsuper
+            or exists (select from pg_roles g where g.rolname = 'rds_replication' and pg_has_role(r.oid, g.oid, 'member')),
+          has_database_privilege(r.oid, current_database(), 'connect'),
+          exists (select from pg_class c join pg_namespace n on n.oid = relnamespace where nspname = ? and relname = 'lockstep_gate'
+            and has_schema_privilege(r.oid, n.oid, 'usage') and has_table_privilege(r.oid, c.oid, 'select')),
+          quote_ident(current_database())
+        from (select coalesce(nullif(?, ''), current_user::text) as name) wanted left join pg_roles r on r.rolname = name""";
+
+    void checkServer() throws SQLException {
+        Row settings = queries.queryOne("""
+            select setting, source = 'command line',
+              '0' in (current_setting('max_replication_slots'), current_setting('max_wal_senders'))
+            from pg_settings where name = 'wal_level'""");
+        if (!settings.text(0).equals("logical")) {
+            problems.add("wal_level is " + settings.text(0) + "; expected logical, which takes a restart of PostgreSQL"
+                    + (settings.isTrue(1) ? ". Change it on the server's command line, which overrides the SQL" : ""));
+            change("wal_level = logical", "rds.logical_replication = 1");
+        }
+        if (settings.isTrue(2)) {
+            problems.add(
+                    "max_replication_slots or max_wal_senders is 0; expected room for two followers, which takes a restart");
+            change("max_replication_slots = 10", "max_replication_slots = 10");
+            change("max_wal_senders = 10", "max_wal_senders = 10");
+        }
+    }
+
+    private void change(String setting, String onAmazon) throws SQLException {
+        Hosting hosting = Hosting.ofPostgres(queries);
+        if (hosting.isAmazon()) {
+            problems.addSettings(hosting.settingsHeading, onAmazon);
+        } else {
+            problems.addSql("alter system set " + setting);
+        }
+    }
+
+    /** Checks that the connection's role may read the gate. */
+    void checkGate() throws SQLException {
+        try {
+            queries.queryAll(factory.gateQuery());
+        } catch (SQLException e) {
+            if (ChangeLogFactory.isLockTimeout(e)) {
+                throw e;
+            }
+            problems.add(factory.gateAccessMessage(e));
+            grantGate(role(""));
+        }
+    }
+
+    /** Reports why the connection's role got no connection for replication. */
+    void addReplicationFailure(SQLException failure) throws SQLException {
+        Row role = role("");
+        if (!role.isTrue(2)) {
+            problems.add(
+                    "The user " + role.text(0) + " may not read the log (" + SetUpProblems.describe(failure) + ")",
+                    grantReplicationSql(role));
+        } else if (!TOO_MANY_CONNECTIONS.equals(failure.getSQLState())) { // as when many pods start at once
+            problems.add(SetUpProblems.describe(failure)
+                    + ". Expected an address that takes connections for replication, without a pooler: "
+                    + ChangeLogFactory.URL_SETTING_HINT);
+        }
+    }
+
+    /** Reports a refused login, and what its role will lack once it can log in. The queries run as the application's role. */
+    void addRefusedLogin(Login login, SQLException refusal) throws SQLException {
+        Row role = role(login.userName());
+        String name = role.text(0);
+        if (String.valueOf(refusal.getMessage()).contains("pg_hba.conf")) {
+            addHostRule(role, refusal);
+        } else {
+            problems.add(SetUpProblems.describe(refusal) + ". " + ChangeLogFactory.LOGIN_HINT);
+        }
+        if (!role.isTrue(1)) {
+            problems.add(
+                    "There is no role " + name + ". Create it with LOGIN and its password, before you run the SQL");
+        } else if (!role.isTrue(3)) {
+            problems.addSql("grant connect on database " + role.text(5) + " to " + name);
+        }
+        if (!role.isTrue(2)) {
+            problems.add("The user " + name + " may not read the log", grantReplicationSql(role));
+        }
+        if (!role.isTrue(4)) {
+            grantGate(role);
+        }
+    }
+
+    /** Logical replication is matched by the database's name in pg_hba.conf, so one line serves both of a follower's connections. */
+    private void addHostRule(Row role, SQLException refusal) throws SQLException {
+        if (Hosting.ofPostgres(queries).isAmazon()) {
+            problems.add(SetUpProblems.describe(refusal)
+                    + ". Amazon RDS says so if rds.force_ssl is on, and the connection has no TLS. Add sslmode=require: "
+                    + ChangeLogFactory.URL_SETTING_HINT);
+            return;
+        }
+        Row own = queries.queryOne("select ssl from pg_stat_ssl where pid = pg_backend_pid()");
+        String text = String.valueOf(refusal.getMessage());
+        Matcher address = CLIENT_ADDRESS.matcher(text.substring(text.indexOf("pg_hba.conf")));
+        String clients =
+                address.find() ? address.group() + (address.group().contains(":") ? "/128" : "/32") : "samenet";
+        problems.add(SetUpProblems.describe(refusal), "select pg_reload_conf()");
+        problems.addSettings(
+                "Add this to pg_hba.conf, above any line that rejects it, and widen the address to all hosts of the application:",
+                String.join(
+                        " ", own.isTrue(0) ? "hostssl" : "host", role.text(5), role.text(0), clients, "scram-sha-256"));
+    }
+
+    /** Amazon's master user is no superuser. */
+    void addOwnerNote() throws SQLException {
+        if (problems.preventsStart()
+                && problems.publishesTables()
+                && Hosting.ofPostgres(queries).isAmazon()) {
+            problems.add(
+                    "On Amazon RDS, run the SQL as the master user. It must own the tables, or be a member of their owner");
+        }
+    }
+
+    /** @param name empty for that of the connection */
+    private Row role(String name) throws SQLException {
+        return queries.queryOne(ROLE_QUERY, factory.gateSql().schema(), name);
+    }
+
+    private String grantReplicationSql(Row role) throws SQLException {
+        return Hosting.ofPostgres(queries).isAmazon()
+                ? "grant rds_replication to " + role.text(0)
+                : "alter role " + role.text(0) + " replication";
+    }
+
+    private void grantGate(Row role) {
+        String gate = factory.gateSql().table();
+        problems.addSql(
+                "grant usage on schema " + gate.substring(0, gate.lastIndexOf('.')) + " to " + role.text(0),
+                "grant select on " + gate + " to " + role.text(0));
+    }
+}

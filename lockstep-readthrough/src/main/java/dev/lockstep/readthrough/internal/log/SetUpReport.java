@@ -1,0 +1,37 @@
+package dev.lockstep.readthrough.internal.log;
+
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Map;
+
+/** Reports a problem of Lockstep's own tables together with all that the change log lacks. */
+public final class SetUpReport {
+
+    private SetUpReport() {}
+
+    /**
+     * Checks the log, and returns the text of the report.
+     *
+     * @param tablesSql mends Lockstep's tables; it comes first, since the follower's grants name them
+     */
+    public static String of(
+            SQLException tablesError,
+            List<String> tablesSql,
+            ChangeLogFactory logs,
+            Map<String, List<Rule>> rulesByCache)
+            throws InterruptedException {
+        SetUpProblems problems = new SetUpProblems();
+        problems.add(SetUpProblems.describe(tablesError), tablesSql.toArray(String[]::new));
+        try (ChangeLog log = logs.newLog(rulesByCache)) {
+            log.check(warning -> {}); // the start that succeeds logs them
+        } catch (SQLException e) {
+            if (e instanceof WrongSetUpException refusal && refusal.problems != null) {
+                problems.addAll(refusal.problems);
+            } else {
+                problems.add(SetUpProblems.describe(e));
+            }
+        }
+        problems.removeMessagesStartingWith(ChangeLogFactory.GATE_ACCESS_PREFIX); // the same cause
+        return problems.toReport(logs.application());
+    }
+}
