@@ -225,7 +225,12 @@ public final class CachedDatabase implements AutoCloseable {
             throw follow == null
                     ? e
                     : new GateFailures(dedicatedSource, cacheFactory.changeLogSettings(), timeAndRandom)
-                            .complete(e, cache, follow.rules());
+                            .complete(
+                                    e,
+                                    cache,
+                                    follow.isAuto()
+                                            ? cacheFactory.changeLogSettings().useTables()
+                                            : follow.rules());
         }
     }
 

@@ -166,7 +166,7 @@ public final class ReadThrough<K, V> {
                             + " Create it without one, and use lookUp(key)");
         }
         Keyspace other = root.keyspace.forNamespace(namespace, namespacePolicy);
-        return other == root.keyspace && keyOrigin == null && call == Call.UNKNOWN
+        return other == root.keyspace && keyOrigin == null && call.equals(Call.UNKNOWN)
                 ? root
                 : new ReadThrough<>(root, other, keyOrigin, false, call);
     }

@@ -8,7 +8,9 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.localdatabase.LocalDatabase;
+import dev.lockstep.readthrough.internal.format.Digest;
 import dev.lockstep.readthrough.internal.jdbc.GateTable;
+import dev.lockstep.readthrough.internal.jdbc.Sql;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.nio.file.Files;
@@ -101,6 +103,49 @@ class StoredEntriesIT {
 
                 FollowingPod.awaitValue(prices, "01", "10");
                 FollowingPod.awaitValue(prices, "3 - 1", "20");
+            }
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void labeledEntriesAreHitsAndGoWithTheirRows() throws IOException, SQLException {
+        try (LocalDatabase server = TestDatabase.newServer();
+                LocalDeployment redis = LocalRedis.standalone().start()) {
+            assumeFalse(server.isMysql(), "the stored gate is that of a PostgreSQL database");
+            TestDatabase database = FollowingPod.databaseOn(
+                    server,
+                    "stored",
+                    "create table product (id int primary key, sku text, price int); create index on product (sku); alter table product replica identity full");
+            FollowingPod.publish(database, "product");
+            try (FollowingPod later = new FollowingPod(redis.uri(), database.url);
+                    Connection connection = database.open()) {
+                restore("930ac4f0", database, later.redis);
+                markGateAsOf(database);
+                // The names of the shared tokens depend on the server.
+                String serverId = Sql.queryString(connection, "select " + database.kind.serverIdExpression());
+                String scope =
+                        Digest.of("\"public\".lockstep_gate[public]" + serverId).substring(0, 10);
+                var commands = later.redis.primary().sync();
+                commands.keys("*~auto:*")
+                        .forEach(key -> commands.rename(key, key.replaceFirst("(?<=~auto:)\\w+", scope)));
+                // A new follower takes over only a proof that reaches past its own start.
+                commands.keys("*").forEach(key -> commands.expire(key, FollowingPod.LONG_BOUND.multipliedBy(2)));
+
+                ReadThrough<String, String> byId =
+                        later.following("by-id", "auto", "select price from product where id = %s");
+                ReadThrough<String, String> bySku =
+                        later.following("by-sku", "auto", "select price from product where sku = '%s'");
+                ReadThrough<String, String> sums =
+                        later.following("sums", "product(id)", "select sum(price) from product where id <= %s");
+                List.of(byId, sums).forEach(cache -> FollowingPod.awaitStatus(cache, FollowStatus::isFollower));
+                assertThat(List.of(byId.get("2"), bySku.get("saw"), sums.get("2")))
+                        .containsExactly("20", "20", "30");
+
+                database.run("insert into product values (2, 'saw', 21)");
+
+                List.of(byId, sums).forEach(cache -> FollowingPod.awaitValue(cache, "2", "21"));
+                FollowingPod.awaitValue(bySku, "saw", "21");
             }
         }
     }

@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.SortedSet;
+import java.util.NavigableSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
@@ -178,7 +178,7 @@ final class AutoPlanner implements Planner {
         private List<Term> termsOf(List<String> dependencies) {
             List<Term> terms = new ArrayList<>();
             Map<String, Set<String>> rowsByColumn = new LinkedHashMap<>();
-            SortedSet<String> predicted = state.plan.predict(inputs, tokens);
+            NavigableSet<String> predicted = state.plan.predict(inputs, tokens);
             for (String dependency : dependencies) {
                 String column = Dependency.columnOf(dependency);
                 if (column != null) {
@@ -222,7 +222,7 @@ final class AutoPlanner implements Planner {
             terms.removeIf(
                     term -> term.input() >= 0 && termsByRead.containsValue(Term.of(Dependency.tableOf(term.name()))));
 
-            SortedSet<String> dependencies = new TreeSet<>();
+            NavigableSet<String> dependencies = new TreeSet<>();
             for (Read read : load.reads()) {
                 List<Collection<String>> choices = new ArrayList<>(read.lookups());
                 choices.add(List.of(read.table()));
@@ -245,7 +245,7 @@ final class AutoPlanner implements Planner {
 
         /** Prefers a term of the plan, since an argument may equal a column's value by chance. */
         private Term termFor(Read read) {
-            for (SortedSet<String> rows : read.lookups()) {
+            for (NavigableSet<String> rows : read.lookups()) {
                 Term term = state.plan.terms().stream()
                         .filter(known -> known.input() >= 0
                                 && new Plan(Set.of(known))

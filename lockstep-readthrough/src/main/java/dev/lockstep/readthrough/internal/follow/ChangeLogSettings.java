@@ -6,7 +6,6 @@ import dev.lockstep.readthrough.internal.log.Application;
 import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
 import dev.lockstep.readthrough.internal.log.GateSql;
 import dev.lockstep.readthrough.internal.log.Login;
-import dev.lockstep.readthrough.internal.log.Rule;
 import dev.lockstep.readthrough.internal.log.MysqlTlsSettings;
 import dev.lockstep.readthrough.internal.log.Rule;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;

@@ -15,7 +15,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.SortedSet;
+import java.util.NavigableSet;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
@@ -35,7 +35,7 @@ final class LoadReads {
      * @param table a {@link Dependency}
      * @param lookups sets of dependencies on rows, each of which covers the read by itself; the most selective first
      */
-    record Read(String table, List<SortedSet<String>> lookups) {}
+    record Read(String table, List<NavigableSet<String>> lookups) {}
 
     private final TableTokens tokens;
     private final Set<Read> reads = new LinkedHashSet<>();
@@ -91,16 +91,16 @@ final class LoadReads {
         }
     }
 
-    private List<SortedSet<String>> lookupsOf(
+    private List<NavigableSet<String>> lookupsOf(
             String tableName, FollowedSchema.Table table, Query.TableRead read, Execution execution) {
-        List<SortedSet<String>> lookups = new ArrayList<>();
+        List<NavigableSet<String>> lookups = new ArrayList<>();
         for (KeyColumn key : table.keyColumns()) {
             String column = Dependency.ofColumn(tableName, key.name());
             for (Query.Filter filter : read.filters()) {
                 List<Object> values = filter.column().equals(key.name()) && key.kind() == tokens.kindOf(column)
                         ? execution.valuesOf(filter)
                         : null;
-                SortedSet<String> rows = values == null ? null : rowsOf(column, key.kind(), values);
+                NavigableSet<String> rows = values == null ? null : rowsOf(column, key.kind(), values);
                 if (rows != null) {
                     lookups.add(rows);
                 }
@@ -110,11 +110,11 @@ final class LoadReads {
     }
 
     /** The dependencies on the rows in which a column equals one of these values; null if they are unknown or too many. */
-    static @Nullable SortedSet<String> rowsOf(String column, KeyKind kind, Collection<?> values) {
+    static @Nullable NavigableSet<String> rowsOf(String column, KeyKind kind, Collection<?> values) {
         if (values.isEmpty() || values.size() > MAX_ROWS) {
             return null;
         }
-        SortedSet<String> rows = new TreeSet<>();
+        NavigableSet<String> rows = new TreeSet<>();
         for (Object value : values) {
             boolean isBinaryUuid =
                     kind == KeyKind.BINARY_UUID && value instanceof byte[] bytes && bytes.length == UUID_BYTES;

@@ -9,7 +9,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.SortedSet;
+import java.util.NavigableSet;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -48,10 +48,10 @@ record Plan(Set<Term> terms) {
                 all.size() <= MAX_TERMS ? all : added.stream().limit(MAX_TERMS).collect(Collectors.toSet()));
     }
 
-    SortedSet<String> predict(List<?> inputs, TableTokens tokens) {
-        SortedSet<String> dependencies = new TreeSet<>();
+    NavigableSet<String> predict(List<?> inputs, TableTokens tokens) {
+        NavigableSet<String> dependencies = new TreeSet<>();
         for (Term term : terms) {
-            SortedSet<String> rows = term.input < 0 ? null : rowsOf(term, inputs, tokens);
+            NavigableSet<String> rows = term.input < 0 ? null : rowsOf(term, inputs, tokens);
             if (rows == null) {
                 dependencies.add(Dependency.tableOf(term.name));
             } else {
@@ -78,7 +78,7 @@ record Plan(Set<Term> terms) {
                 .orElse(null);
     }
 
-    private static @Nullable SortedSet<String> rowsOf(Term term, List<?> inputs, TableTokens tokens) {
+    private static @Nullable NavigableSet<String> rowsOf(Term term, List<?> inputs, TableTokens tokens) {
         Object value = elementOf(inputs, term.input);
         if (term.part >= 0) {
             value = elementOf(partsOf(value), term.part);

@@ -164,9 +164,9 @@ final class TableTokens implements Tokens {
         });
         changes.keysByCache().forEach((channel, values) -> {
             String column = namesByChannel.get(channel);
-            for (String value : column == null ? Set.<String>of() : values) {
-                keys.add(RedisKey.of(keyPrefix + Dependency.ofRows(column, value)));
-            }
+            if (column != null) {
+values.forEach(value -> keys.add(RedisKey.of(keyPrefix + Dependency.ofRows(column, value))));
+}
         });
         if (!keys.isEmpty()) {
             keys.add(tokensByName(Dependency.ANY_TABLE).get(0).key());

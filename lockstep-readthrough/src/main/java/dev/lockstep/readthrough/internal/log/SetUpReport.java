@@ -22,7 +22,7 @@ public final class SetUpReport {
             throws InterruptedException {
         SetUpProblems problems = new SetUpProblems();
         problems.add(SetUpProblems.describe(tablesError), tablesSql.toArray(String[]::new));
-        try (ChangeLog log = logs.newLog(rulesByCache)) {
+        try (ChangeLog log = logs.newLog(rulesByCache, null)) {
             log.check(warning -> {}); // the start that succeeds logs them
         } catch (SQLException e) {
             if (e instanceof WrongSetUpException refusal && refusal.problems != null) {

@@ -2,7 +2,7 @@ package dev.lockstep.readthrough.internal.sql;
 
 import static dev.lockstep.readthrough.internal.sql.Token.at;
 
-import dev.lockstep.readthrough.internal.sql.Token.Type;
+import dev.lockstep.readthrough.internal.sql.Token.Category;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -80,7 +80,7 @@ final class Equalities {
 
     /** Such as {@code ?::uuid} or {@code uuid_to_bin(?, 1)}. */
     private static boolean isConvertedParameter(List<Token> tokens) {
-        return tokens.size() == 2 && tokens.get(0).isName()
+        return (tokens.size() == 2 && tokens.get(0).isName())
                 ? at(tokens.get(1).inner(), 0).value() instanceof Query.Parameter
                 : tokens.size() == 4
                         && tokens.get(0).value() instanceof Query.Parameter
@@ -101,7 +101,7 @@ final class Equalities {
         }
         if (left.size() == 1 && left.get(0).is("(")) {
             addRow(left.get(0), alternatives.stream().map(row -> row.get(0)).toList());
-        } else if (alternatives.stream().allMatch(value -> value.get(0).type() == Type.VALUE)) {
+        } else if (alternatives.stream().allMatch(value -> value.get(0).category() == Category.VALUE)) {
             addColumn(
                     left,
                     alternatives.stream()

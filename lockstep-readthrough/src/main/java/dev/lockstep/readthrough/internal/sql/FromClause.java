@@ -5,7 +5,7 @@ import static dev.lockstep.readthrough.internal.sql.Token.at;
 import dev.lockstep.readthrough.internal.sql.Equalities.Equality;
 import dev.lockstep.readthrough.internal.sql.Query.Filter;
 import dev.lockstep.readthrough.internal.sql.Query.TableRead;
-import dev.lockstep.readthrough.internal.sql.Token.Type;
+import dev.lockstep.readthrough.internal.sql.Token.Category;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -75,7 +75,7 @@ final class FromClause {
                 || switch (tokens.get(index).text()) {
                     case "where", "having", "limit", "fetch" -> true;
                     case "group", "order" -> next.is("by");
-                    case "offset" -> next.type() == Type.VALUE;
+                    case "offset" -> next.category() == Category.VALUE;
                     case "window" -> next.isName() && at(tokens, index + 2).is("as");
                     case "for" -> next.isAny(LOCK_MODES);
                     case "lock" -> next.is("in") && at(tokens, index + 2).is("share");

@@ -1,6 +1,6 @@
 package dev.lockstep.readthrough.internal.sql;
 
-import dev.lockstep.readthrough.internal.sql.Token.Type;
+import dev.lockstep.readthrough.internal.sql.Token.Category;
 import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,7 +37,7 @@ final class SqlLexer {
             skipSpaceAndComments();
             Token token = position == sql.length() ? Token.END : readToken(Token.at(tokens, tokens.size() - 1));
             if (token.is("(") || token.is("[")) {
-                tokens.add(new Token(Type.GROUP, token.text(), null, readGroup(token.is("(") ? ")" : "]", depth + 1)));
+                tokens.add(new Token(Category.GROUP, token.text(), null, readGroup(token.is("(") ? ")" : "]", depth + 1)));
             } else if (token.equals(Token.END) || token.is(")") || token.is("]")) {
                 if (!token.is(closing)) {
                     throw new UnsupportedSqlException("has unbalanced parentheses");
@@ -83,10 +83,10 @@ final class SqlLexer {
         if (first == '\'' || (isMysql && first == '"')) {
             boolean hasEscapes = isMysql || previous.is("e");
             String text = readQuoted(hasEscapes);
-            return first == '"' || text.contains("\\") ? Token.of(Type.OPAQUE, null) : Token.of(Type.VALUE, text);
+            return first == '"' || text.contains("\\") ? Token.of(Category.OPAQUE, null) : Token.of(Category.VALUE, text);
         }
         if (first == (isMysql ? '`' : '"')) {
-            return Token.of(Type.NAME, readQuoted(false));
+            return Token.of(Category.NAME, readQuoted(false));
         }
         if (first == '{' || first == (isMysql ? '@' : '$')) {
             throw new UnsupportedSqlException("has the symbol " + first);
@@ -102,7 +102,7 @@ final class SqlLexer {
             position++;
             return Token.symbol("??");
         }
-        return Token.of(Type.VALUE, new Query.Parameter(++parameterCount));
+        return Token.of(Category.VALUE, new Query.Parameter(++parameterCount));
     }
 
     /** @param hasEscapes whether a backslash may escape the quote */
@@ -139,8 +139,8 @@ final class SqlLexer {
                 throw new UnsupportedSqlException("has a word that begins with a digit");
             }
             return number.length() > MAX_NUMBER_LENGTH
-                    ? Token.of(Type.OPAQUE, null)
-                    : Token.of(Type.VALUE, new BigDecimal(number));
+                    ? Token.of(Category.OPAQUE, null)
+                    : Token.of(Category.VALUE, new BigDecimal(number));
         }
         while (isWordPart(peek(0))) {
             position++;
@@ -149,7 +149,7 @@ final class SqlLexer {
         String folded = foldAscii(word);
         // MySQL's aliases may be case-sensitive.
         String name = isMysql ? word : folded;
-        return previous.is(".") ? Token.of(Type.NAME, name) : new Token(Type.WORD, folded, name, List.of());
+        return previous.is(".") ? Token.of(Category.NAME, name) : new Token(Category.WORD, folded, name, List.of());
     }
 
     private static String foldAscii(String word) {

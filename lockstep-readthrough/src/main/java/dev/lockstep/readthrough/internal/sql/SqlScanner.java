@@ -3,7 +3,7 @@ package dev.lockstep.readthrough.internal.sql;
 import static dev.lockstep.readthrough.internal.sql.Token.at;
 
 import dev.lockstep.readthrough.internal.sql.Query.TableRead;
-import dev.lockstep.readthrough.internal.sql.Token.Type;
+import dev.lockstep.readthrough.internal.sql.Token.Category;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -95,7 +95,7 @@ public final class SqlScanner {
                     end++;
                 }
                 scanSelect(tokens.subList(i, end), commonTables);
-            } else if (token.type() == Type.GROUP) {
+            } else if (token.category() == Category.GROUP) {
                 scanGroup(token.inner(), commonTables);
             } else if (token.is("from") && isClause(tokens, i) && isOrphan(tokens, i)) {
                 throw new UnsupportedSqlException("has a FROM without its SELECT");
@@ -146,7 +146,7 @@ public final class SqlScanner {
         // A name after AS or after a subquery is an alias with a list of columns.
         boolean isCall = at(tokens, index + 1).is("(")
                 && !previous.is("as")
-                && (token.isName() || token.type() == Type.OPAQUE)
+                && (token.isName() || token.category() == Category.OPAQUE)
                 && !(previous.is("(") && isQuery(previous.inner()) && isColumnList(tokens.get(index + 1)));
         if (token.isName() && (isCall || previous.is("."))) {
             callableNames.add(token.lowerCaseName());
@@ -158,7 +158,7 @@ public final class SqlScanner {
         } else if (token.is("value") && at(tokens, index + 1).is("for")) {
             problem = "uses a sequence";
         } else if (!isMysql
-                && token.type() == Type.VALUE
+                && token.category() == Category.VALUE
                 && SqlVocabulary.RELATIVE_TIMES.contains(token.lowerCaseName().strip())) {
             problem = "uses the current time";
         }

@@ -50,7 +50,7 @@ public final class StatementLog {
     private final QueryCache queries;
     private final Predicate<Query> needsSearchPath;
     private final Set<Execution> executions = new LinkedHashSet<>();
-    private final Map<Connection, List<String>> searchPaths = new IdentityHashMap<>(2);
+    private final IdentityHashMap<Connection, List<String>> searchPaths = new IdentityHashMap<>(2);
     private @Nullable String gap;
     private volatile boolean isOfBatch;
 

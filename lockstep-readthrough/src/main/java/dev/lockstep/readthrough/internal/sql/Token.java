@@ -12,9 +12,9 @@ import org.jspecify.annotations.Nullable;
  * @param value a name as the database resolves it, or the value of a literal or placeholder
  * @param inner the tokens of a group
  */
-record Token(Type type, String text, @Nullable Object value, List<Token> inner) {
+record Token(Category category, String text, @Nullable Object value, List<Token> inner) {
 
-    enum Type {
+    enum Category {
         /** A keyword, or an unquoted name. */
         WORD,
         /** A name that cannot be a keyword. */
@@ -30,11 +30,11 @@ record Token(Type type, String text, @Nullable Object value, List<Token> inner) 
     static final Token END = symbol("");
 
     static Token symbol(String text) {
-        return new Token(Type.SYMBOL, text, null, List.of());
+        return new Token(Category.SYMBOL, text, null, List.of());
     }
 
-    static Token of(Type type, @Nullable Object value) {
-        return new Token(type, "", value, List.of());
+    static Token of(Category category, @Nullable Object value) {
+        return new Token(category, "", value, List.of());
     }
 
     /** The token at this index, or {@link #END}. */
@@ -51,7 +51,7 @@ record Token(Type type, String text, @Nullable Object value, List<Token> inner) 
     }
 
     boolean isName() {
-        return type == Type.WORD || type == Type.NAME;
+        return category == Category.WORD || category == Category.NAME;
     }
 
     String name() {
