@@ -196,6 +196,15 @@ class FollowedSetUpIT {
     }
 
     @Test
+    void aPrivilegeThatOnlyAnOpenBinlogWouldTest() throws IOException {
+        assumeTrue(Shop.ON_MYSQL, "only MySQL and MariaDB have a binlog");
+        startServer("skip-log-bin");
+        run("grant replication client on *.* to shop@localhost");
+        applyAndRestart(failedStart());
+        assertThatAllCachesFollow();
+    }
+
+    @Test
     void aUserWhomPgHbaAndTheDatabaseKeepOut() throws IOException {
         assumeFalse(Shop.ON_MYSQL, "only PostgreSQL has pg_hba.conf");
         startServer();

@@ -325,7 +325,7 @@ public final class MysqlTlsSettings {
     /** Only MariaDB's driver ignores the case, and not in its legacy options. */
     private boolean isSameName(String given, String name) {
         boolean isLegacy = name.matches("useSsl|useSSL|trustServerCertificate|disableSslHostnameVerification");
-        return isMariaDbDriver && !isLegacy ? given.equalsIgnoreCase(name) : given.equals(name);
+        return (isMariaDbDriver && !isLegacy) ? given.equalsIgnoreCase(name) : given.equals(name);
     }
 
     private String decode(String value) {

@@ -100,7 +100,7 @@ record ServerCertificateCheck(
     @SuppressWarnings("AddressSelection") // literals, so there is no lookup
     private static boolean isSameAddress(String host, String address) {
         try {
-            return host.contains(":") && address.contains(":")
+            return (host.contains(":") && address.contains(":"))
                     ? InetAddress.getByName(host).equals(InetAddress.getByName(address))
                     : host.equals(address);
         } catch (UnknownHostException e) {
