@@ -112,11 +112,7 @@ public final class DatabaseCosts {
 
     private void compare(List<ProductCache> caches, Results results)
             throws InterruptedException, IOException, SQLException {
-        for (ProductCache cache : caches) {
-            for (int id = 0; id < Products.ROWS; id++) {
-                cache.read().get(id);
-            }
-        }
+        fill(caches);
         int load = 0;
         for (Operation operation : Operation.values()) {
             for (int callers : new int[] {1, MAX_CALLERS}) {
@@ -142,7 +138,17 @@ public final class DatabaseCosts {
         }
     }
 
-    private void compareHits(List<ProductCache> caches, Results results) throws InterruptedException, IOException {
+    private static void fill(List<ProductCache> caches) throws SQLException {
+        for (ProductCache cache : caches) {
+            for (int id = 0; id < Products.ROWS; id++) {
+                cache.read().get(id);
+            }
+        }
+    }
+
+    private void compareHits(List<ProductCache> caches, Results results)
+            throws InterruptedException, IOException, SQLException {
+        fill(caches);
         results.compare(
                 "hit beside a follower, 1 caller",
                 COLUMNS,

@@ -19,7 +19,6 @@ import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -165,8 +164,8 @@ final class TableTokens implements Tokens {
         changes.keysByCache().forEach((channel, values) -> {
             String column = namesByChannel.get(channel);
             if (column != null) {
-values.forEach(value -> keys.add(RedisKey.of(keyPrefix + Dependency.ofRows(column, value))));
-}
+                values.forEach(value -> keys.add(RedisKey.of(keyPrefix + Dependency.ofRows(column, value))));
+            }
         });
         if (!keys.isEmpty()) {
             keys.add(tokensByName(Dependency.ANY_TABLE).get(0).key());

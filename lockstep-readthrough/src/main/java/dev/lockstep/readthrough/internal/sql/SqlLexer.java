@@ -37,7 +37,8 @@ final class SqlLexer {
             skipSpaceAndComments();
             Token token = position == sql.length() ? Token.END : readToken(Token.at(tokens, tokens.size() - 1));
             if (token.is("(") || token.is("[")) {
-                tokens.add(new Token(Category.GROUP, token.text(), null, readGroup(token.is("(") ? ")" : "]", depth + 1)));
+                tokens.add(
+                        new Token(Category.GROUP, token.text(), null, readGroup(token.is("(") ? ")" : "]", depth + 1)));
             } else if (token.equals(Token.END) || token.is(")") || token.is("]")) {
                 if (!token.is(closing)) {
                     throw new UnsupportedSqlException("has unbalanced parentheses");
@@ -83,7 +84,9 @@ final class SqlLexer {
         if (first == '\'' || (isMysql && first == '"')) {
             boolean hasEscapes = isMysql || previous.is("e");
             String text = readQuoted(hasEscapes);
-            return first == '"' || text.contains("\\") ? Token.of(Category.OPAQUE, null) : Token.of(Category.VALUE, text);
+            return first == '"' || text.contains("\\")
+                    ? Token.of(Category.OPAQUE, null)
+                    : Token.of(Category.VALUE, text);
         }
         if (first == (isMysql ? '`' : '"')) {
             return Token.of(Category.NAME, readQuoted(false));
