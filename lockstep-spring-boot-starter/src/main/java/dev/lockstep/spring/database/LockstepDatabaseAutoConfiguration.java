@@ -53,16 +53,18 @@ public class LockstepDatabaseAutoConfiguration {
 
     private static final String READ_THROUGH_CLASS = "dev.lockstep.readthrough.ReadThrough";
 
-    /** The configured cache names and patterns whose consistency level matches. */
-    static Set<String> cachePatterns(Environment environment, Predicate<Level> levels) {
+    private static Map<String, Named> cacheSettings(Environment environment) {
         return Binder.get(environment)
                 .bindOrCreate(
                         "lockstep",
                         Bindable.of(LockstepDatabaseProperties.class),
                         new ForeignVariableBindHandler(BindHandler.DEFAULT))
-                .cache()
-                .entrySet()
-                .stream()
+                .cache();
+    }
+
+    /** The configured cache names and patterns whose consistency level matches. */
+    static Set<String> cachePatterns(Environment environment, Predicate<Level> levels) {
+        return cacheSettings(environment).entrySet().stream()
                 .filter(entry -> entry.getValue().database() != null
                         && levels.test(entry.getValue().database()))
                 .map(Map.Entry::getKey)
@@ -83,8 +85,10 @@ public class LockstepDatabaseAutoConfiguration {
     static class Watching {
 
         @Bean
-        static DataSourceWatcher lockstepConnectionWatch(ConfigurableListableBeanFactory beans) {
-            return new DataSourceWatcher(beans);
+        static DataSourceWatcher lockstepConnectionWatch(
+                ConfigurableListableBeanFactory beans, Environment environment) {
+            return new DataSourceWatcher(
+                    beans, cacheSettings(environment).values().stream().anyMatch(Named::followsAuto));
         }
 
         @Bean

@@ -2,6 +2,8 @@ package dev.lockstep.spring.internal.jdbc;
 
 import dev.lockstep.spring.internal.AutoConfiguredBeans;
 import dev.lockstep.spring.internal.load.CachedCall;
+import dev.lockstep.spring.internal.load.PendingLoad;
+import dev.lockstep.spring.internal.orm.MyBatisCacheBypass;
 import dev.lockstep.spring.internal.reflect.Delegates;
 import dev.lockstep.spring.internal.reflect.PrivateField;
 import java.lang.reflect.Method;
@@ -72,16 +74,29 @@ public final class DataSourceWatcher implements BeanPostProcessor {
 
     private final ConfigurableListableBeanFactory beans;
 
-    public DataSourceWatcher(ConfigurableListableBeanFactory beans) {
+    /** Whether a cache has {@code follow=auto}, whose loads must bypass the caches of JPA and MyBatis. */
+    private final boolean followsAuto;
+
+    /** Why such a cache cannot be bypassed; null if all can. Guarded by this. */
+    private @Nullable String hiddenReads;
+
+    public DataSourceWatcher(ConfigurableListableBeanFactory beans, boolean followsAuto) {
         this.beans = beans;
+        this.followsAuto = followsAuto;
     }
 
     /** Watches the connections of this database from now on. */
     synchronized void add(JdbcSource source) {
         if (!sources.contains(source)) {
             pools.forEach(source.routes::add);
+            source.hiddenReads = hiddenReads;
             sources.add(source);
         }
+    }
+
+    private synchronized void onHiddenReads(String reason) {
+        hiddenReads = reason;
+        sources.forEach(source -> source.hiddenReads = reason);
     }
 
     private synchronized void register(DataSource pool) {
@@ -123,6 +138,9 @@ public final class DataSourceWatcher implements BeanPostProcessor {
             transactions.setDataSource(wrap(transactions.getDataSource()));
         } else if (JPA_PRESENT) {
             Jpa.watch(bean, this);
+            if (followsAuto) {
+                SharedCaches.bypass(bean);
+            }
         }
         return bean;
     }
@@ -131,6 +149,9 @@ public final class DataSourceWatcher implements BeanPostProcessor {
     public Object postProcessAfterInitialization(Object bean, String name) {
         Object target = AopProxyUtils.getSingletonTarget(bean);
         watchTemplates(target == null ? bean : target, 0);
+        if (JPA_PRESENT && followsAuto) {
+            SharedCaches.check(bean, this::onHiddenReads);
+        }
         if (MYBATIS_PRESENT) {
             MyBatis.watch(bean, this);
         }
@@ -263,6 +284,9 @@ public final class DataSourceWatcher implements BeanPostProcessor {
             if (settings != null && original != null) {
                 settings.setEnvironment(new Environment(
                         original.getId(), original.getTransactionFactory(), watch.wrap(original.getDataSource())));
+                if (watch.followsAuto) {
+                    MyBatisCacheBypass.install(settings, PendingLoad::autoLoads, watch::onHiddenReads);
+                }
             }
         }
     }

@@ -77,6 +77,9 @@ public final class JdbcSource implements ValueSource {
     /** Whether a cache has {@code follow=auto}. Its loads may use any connection that their thread holds already. */
     private volatile boolean recordsAllConnections;
 
+    /** Why any load may read more than its statements show, as the end of the sentence "A load …"; null if nothing suggests that. */
+    volatile @Nullable String hiddenReads;
+
     /** @param jta whether a connection may already be in a transaction when the pool hands it out */
     JdbcSource(DataSource dataSource, CachedDatabase cachedDatabase, boolean jta) throws SQLException {
         this.jta = jta;

@@ -39,7 +39,11 @@ record RecordedConnection(Connection connection, JdbcSource source) implements I
         Connection target = connection;
         if (Statement.class.isAssignableFrom(method.getReturnType())
                 || OTHER_RECORDED_METHODS.contains(method.getName())) {
+            String hiddenReads = source.hiddenReads;
             for (PendingLoad load : PendingLoad.verifiedLoads()) {
+                if (hiddenReads != null) {
+                    load.markUnobserved(hiddenReads);
+                }
                 target = load.source == source ? load.observe(target) : target;
             }
         }

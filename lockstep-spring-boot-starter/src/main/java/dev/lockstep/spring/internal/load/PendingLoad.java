@@ -125,13 +125,20 @@ public final class PendingLoad {
 
     /** The loads of this thread whose statements decide what their values depend on. */
     public static List<PendingLoad> verifiedLoads() {
+        List<PendingLoad> loads = autoLoads();
+        loads.removeIf(load -> !load.lookup.isVerified());
+        return loads;
+    }
+
+    /** The loads of this thread for caches with {@code follow=auto}, also those whose values will not be stored. */
+    public static List<PendingLoad> autoLoads() {
         List<PendingLoad> loads = new ArrayList<>(0);
         CachedCall.forEachLoad(loads::add);
         PendingLoad encoding = ENCODING.get();
         if (encoding != null) {
             loads.add(encoding);
         }
-        loads.removeIf(load -> !load.lookup.isVerified());
+        loads.removeIf(load -> !load.cache.group().settings.followsAuto());
         return loads;
     }
 

@@ -1,4 +1,4 @@
-/** What JPA and MyBatis remember within a request or transaction, which a load might return instead of the current rows. */
+/** What JPA and MyBatis remember, which a load might return instead of the current rows. */
 @NullMarked
 package dev.lockstep.spring.internal.orm;
 

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
-/** The private fields of Spring and Hibernate that the starter uses, each with what is lost if a release lacks it. */
+/** The private fields of Spring, Hibernate and MyBatis that the starter uses, each with what is lost if a release lacks it. */
 public enum PrivateField {
     CACHE_MAP(
             "org.springframework.cache.support.AbstractCacheManager",
@@ -48,7 +48,15 @@ public enum PrivateField {
     ENTITIES_BY_UNIQUE_KEY(
             "org.hibernate.engine.internal.StatefulPersistenceContext",
             "entitiesByUniqueKey",
-            "database caches store nothing once a request has loaded a JPA entity");
+            "database caches store nothing once a request has loaded a JPA entity"),
+    MAPPER_CACHES(
+            "org.apache.ibatis.executor.CachingExecutor",
+            "tcm",
+            "with follow=auto and MyBatis, values live at most the bound"),
+    REUSED_STATEMENTS(
+            "org.apache.ibatis.executor.ReuseExecutor",
+            "statementMap",
+            "with follow=auto and MyBatis' REUSE executor, values live at most the bound");
 
     private final String owner;
     private final String fieldName;
