@@ -2,9 +2,12 @@ package dev.lockstep.spring.database;
 
 import static dev.lockstep.spring.database.AutoShop.KEY;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
 
+import java.sql.Statement;
 import java.util.Iterator;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.sql.DataSource;
 import org.apache.ibatis.annotations.CacheNamespace;
@@ -13,6 +16,7 @@ import org.apache.ibatis.annotations.Result;
 import org.apache.ibatis.annotations.Select;
 import org.apache.ibatis.cursor.Cursor;
 import org.apache.ibatis.executor.Executor;
+import org.apache.ibatis.executor.statement.StatementHandler;
 import org.apache.ibatis.mapping.FetchType;
 import org.apache.ibatis.plugin.Interceptor;
 import org.apache.ibatis.plugin.Intercepts;
@@ -73,11 +77,17 @@ class AutoFollowMyBatisIT {
         Cursor<Integer> ids();
     }
 
-    /** Wraps each executor, as plugins for pagination do. */
-    @Intercepts(@Signature(type = Executor.class, method = "commit", args = boolean.class))
+    /** Wraps each executor, as plugins for pagination do, and collects the statements. */
+    @Intercepts({
+        @Signature(type = Executor.class, method = "commit", args = boolean.class),
+        @Signature(type = StatementHandler.class, method = "parameterize", args = Statement.class)
+    })
     static class OwnPlugin implements Interceptor {
         @Override
         public Object intercept(Invocation invocation) throws Throwable {
+            if (invocation.getArgs()[0] instanceof Statement statement) {
+                STATEMENTS.add(statement);
+            }
             return invocation.proceed();
         }
     }
@@ -135,6 +145,8 @@ class AutoFollowMyBatisIT {
 
     private static final AtomicInteger PRODUCTS = new AtomicInteger(1);
 
+    private static final List<Statement> STATEMENTS = new CopyOnWriteArrayList<>();
+
     private static AutoShop shop;
     private static Reads reads;
     private static Reads uncached;
@@ -183,10 +195,13 @@ class AutoFollowMyBatisIT {
 
     @Test
     void aStatementOfTheCallerOrOfAnEarlierLoadIsNotReused() {
+        assumeThat(Shop.ON_MYSQL)
+                .as("a database that keeps no value of an older transaction")
+                .isFalse();
         shop.assertFollows(
                 "reused",
                 id,
-                key -> shop.readCommitted(() -> {
+                key -> shop.inTransaction(() -> {
                     uncached.reused(100);
                     reads.reused(99);
                     return reads.reused(key);
@@ -196,15 +211,19 @@ class AutoFollowMyBatisIT {
     }
 
     @Test
-    void theCallersCursorOutlastsLoads() {
+    void aLongTransactionKeepsItsCursorButNotTheStatementsOfItsLoads() {
         shop.fill("reused", 100, reads::reused);
-        shop.readCommitted(() -> {
+        STATEMENTS.clear();
+        shop.inTransaction(() -> {
             try (Cursor<Integer> cursor = uncached.reviews.ids()) {
                 Iterator<Integer> ids = cursor.iterator();
                 for (int i = 1; i <= 5; i++) {
                     assertThat(ids.next()).isEqualTo(i);
                     assertThat(reads.reused(50 + i)).isEqualTo(500 + 10 * i);
                 }
+                assertThat(STATEMENTS.subList(1, 5))
+                        .allSatisfy(
+                                statement -> assertThat(statement.isClosed()).isTrue());
                 return null;
             }
         });

@@ -13,8 +13,6 @@ import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.springframework.context.ConfigurableApplicationContext;
-import org.springframework.transaction.PlatformTransactionManager;
-import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /**
@@ -64,13 +62,6 @@ final class AutoShop implements AutoCloseable {
 
     <T> T inTransaction(Supplier<T> work) {
         return context.getBean(TransactionTemplate.class).execute(status -> work.get());
-    }
-
-    /** Unlike MySQL's default, this level lets a transaction fill a cache after its first statement. */
-    <T> T readCommitted(Supplier<T> work) {
-        TransactionTemplate transaction = new TransactionTemplate(context.getBean(PlatformTransactionManager.class));
-        transaction.setIsolationLevel(TransactionDefinition.ISOLATION_READ_COMMITTED);
-        return transaction.execute(status -> work.get());
     }
 
     private Map<String, String> health() {
