@@ -105,6 +105,11 @@ class AutoFollowIT {
             return prices.of(query.productId()) + " " + symbol();
         }
 
+        @Cacheable("prices")
+        public int priceOfNext(int id) {
+            return prices.loadDirectly(id + 1);
+        }
+
         @Cacheable(cacheNames = "prices", key = "'lazy' + #id")
         public Label lazy(int id) {
             prices.loadDirectly(id);
@@ -241,11 +246,25 @@ class AutoFollowIT {
     }
 
     @Test
+    void aMethodWhoseStatementsContradictItsRuleFollowsTheWholeTable() {
+        try (ConfigurableApplicationContext shop = start("lockstep.cache.prices.follow=product(id)")) {
+            Labels labels = shop.getBean(Labels.class);
+            Shop.fill(Shop.cache(shop, "prices"), 1, () -> labels.priceOfNext(1));
+
+            TestDatabase.runAt(database, "update product set price = 21 where id = 2");
+
+            await().atMost(PATIENCE).until(() -> labels.priceOfNext(1) == 21);
+            assertThat(health(shop).get("cache prices in Labels.priceOfNext(int)"))
+                    .contains("any change of product");
+        }
+    }
+
+    @Test
     void aWrongListOfTablesStopsTheStart() {
         assertThatThrownBy(() -> start("lockstep.follow.tables=product currency"))
                 .hasMessageContainingAll("lockstep.follow.tables", "commas");
         assertThatThrownBy(() -> start("lockstep.follow.tables=products"))
-                .hasMessageContainingAll("follow=auto", "products", "names no table");
+                .hasMessageContainingAll("follow=auto", "lockstep.follow.tables", "products");
         assertThatThrownBy(() -> start("lockstep.cache.prices.follow=auto, product(id)"))
                 .hasMessageContaining("auto alone");
     }

@@ -134,7 +134,8 @@ public final class FollowerSupervisor {
 
     /** Checks that the change log is readable, that it belongs to the cache's database, and that Redis permits a follower's commands. */
     private void checkSetUp(FollowedCache cache) throws SQLException {
-        String errorPrefix = "The cache " + cache.name() + " cannot follow the database's log. ";
+        String errorPrefix = "The cache " + cache.name() + " cannot follow the database's log"
+                + (cache.isAuto() && !cache.rules.isEmpty() ? " for " + TableDiscovery.SETTING : "") + ". ";
         try (ChangeLog probeLog = dependencies.logs().newLog(Map.of(cache.name(), cache.rules), null)) {
             ChangeLog.CheckResult checked =
                     probeLog.check(warning -> log.warn("The cache {} may get few hits: {}", cache.name(), warning));

@@ -217,7 +217,7 @@ final class BinlogEventHandler {
     /** Handles a statement that was logged as SQL text. It may have altered a followed table, or changed rows whose keys are unknown. */
     private void onStatement(String sql, Pattern tableNames) throws LogGapException {
         StatementEffect effect = StatementEffect.of(sql, tableNames);
-        if (effect == StatementEffect.CHANGES_TABLE) {
+        if (effect == StatementEffect.CHANGES_TABLE && !tryClearTruncated(sql)) {
             String word = StatementEffect.firstWord(sql);
             throw new LogGapException(
                     word.equals("TRUNCATE") ? ClearCause.TRUNCATE : ClearCause.DDL,
@@ -227,6 +227,17 @@ final class BinlogEventHandler {
             String detail = "the log has the statement " + StatementEffect.firstWord(sql) + " instead of rows";
             cacheNames.forEach(cache -> buffer.addClear(cache, ClearCause.NO_KEYS, detail));
         }
+    }
+
+    /** A truncation changes no definition, so the caches of other tables can stay. Returns false if the statement may do more. */
+    private boolean tryClearTruncated(String sql) {
+        String table = StatementEffect.truncatedTable(sql);
+        List<MysqlTables.Dependency> affected = dependenciesByTable.entrySet().stream()
+                .filter(entry -> table != null && entry.getKey().endsWith(tableKey("", table)))
+                .flatMap(entry -> entry.getValue().stream())
+                .toList();
+        affected.forEach(dependency -> buffer.addClear(dependency.cache(), ClearCause.TRUNCATE, String.valueOf(table)));
+        return !affected.isEmpty();
     }
 
     /** A row before or after a change. It may lack columns. */

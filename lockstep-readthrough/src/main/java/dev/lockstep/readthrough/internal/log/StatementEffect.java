@@ -4,6 +4,7 @@ import java.util.Collection;
 import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /** Classifies an SQL statement in the binlog by its effect on the followed tables, those that caches depend on. */
 enum StatementEffect {
@@ -33,6 +34,9 @@ enum StatementEffect {
     /** An ALTER TABLE that involves no second table. Other names in it are those of columns. */
     private static final Pattern ALTER_ONE_TABLE = Pattern.compile(
             "(?is)alter\\s+table\\s+([\\w`.]+)\\s+(add|drop|modify|change)\\b(?!.*\\b(rename|table)\\b)");
+
+    private static final Pattern TRUNCATE =
+            Pattern.compile("(?i)truncate\\s+(?:table\\s+)?(?:`?\\w+`?\\.)?`?(\\w+)`?[\\s;]*");
 
     private static final Pattern PLAIN_NAME = Pattern.compile("[A-Za-z0-9_*]+");
 
@@ -65,6 +69,12 @@ enum StatementEffect {
         Matcher comments = COMMENTS.matcher(sql);
         int start = comments.lookingAt() ? comments.end() : 0;
         return sql.substring(start, Math.min(sql.length(), start + MAX_PREFIX_CHARS));
+    }
+
+    /** The table, without its schema and in lower case, if the statement is a plain TRUNCATE; else null. */
+    static @Nullable String truncatedTable(String sql) {
+        Matcher truncate = TRUNCATE.matcher(prefixAfterComments(sql));
+        return truncate.matches() ? truncate.group(1).toLowerCase(Locale.ROOT) : null;
     }
 
     /** A view may read a followed table through another view, without naming it. */

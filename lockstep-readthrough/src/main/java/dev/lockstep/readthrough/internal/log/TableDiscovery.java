@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TableDiscovery {
 
-    static final String SETTING = "lockstep.follow.tables or CachedDatabase.followTables";
+    public static final String SETTING = "lockstep.follow.tables or CachedDatabase.followTables";
 
     /** Keeps channels apart from the names of caches. */
     private static final String CHANNEL_PREFIX = "\0";

@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -125,20 +126,22 @@ public final class PendingLoad {
 
     /** The loads of this thread whose statements decide what their values depend on. */
     public static List<PendingLoad> verifiedLoads() {
-        List<PendingLoad> loads = autoLoads();
-        loads.removeIf(load -> !load.lookup.isVerified());
-        return loads;
+        return loadsOfThread(load -> load.lookup.isVerified());
     }
 
     /** The loads of this thread for caches with {@code follow=auto}, also those whose values will not be stored. */
     public static List<PendingLoad> autoLoads() {
+        return loadsOfThread(load -> load.cache.group().settings.followsAuto());
+    }
+
+    private static List<PendingLoad> loadsOfThread(Predicate<PendingLoad> filter) {
         List<PendingLoad> loads = new ArrayList<>(0);
         CachedCall.forEachLoad(loads::add);
         PendingLoad encoding = ENCODING.get();
         if (encoding != null) {
             loads.add(encoding);
         }
-        loads.removeIf(load -> !load.cache.group().settings.followsAuto());
+        loads.removeIf(filter.negate());
         return loads;
     }
 
