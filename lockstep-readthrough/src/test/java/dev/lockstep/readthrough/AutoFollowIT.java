@@ -20,6 +20,7 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AutoClose;
@@ -232,6 +233,60 @@ class AutoFollowIT {
 
         await().atMost(PATIENCE).until(() -> names.get(1).isEmpty());
         assertThat(prices.peek(1).isFound()).isTrue();
+    }
+
+    @Test
+    void cascadesAndTriggersEvictAndAStoredFunctionIsBounded() throws SQLException {
+        database.run("alter table product add foreign key (category_id) references category (id) on delete cascade");
+        if (SERVER.isMysql()) {
+            database.run(
+                    "create trigger renames after update on secret for each row update category set name = new.word where id = 1",
+                    "create function word_of(k int) returns varchar(20) reads sql data return (select word from secret where id = k)");
+        } else {
+            database.run(
+                    "create function renames() returns trigger language plpgsql as 'begin update category set name = new.word where id = 1; return new; end'",
+                    "create trigger renames after update on secret for each row execute function renames()",
+                    "create function word_of(k int) returns text language sql as 'select word from secret where id = k'");
+        }
+        ReadThrough<Integer, String> prices = learned(pod.cache("prices", PRICE, AUTO));
+        ReadThrough<Integer, String> categories = learned(pod.cache("categories", CATEGORY, AUTO));
+        ReadThrough<Integer, String> words =
+                learned(pod.cache("words", "select word_of(id) from category where id = %s", SHORT));
+        List.of(categories, words).forEach(cache -> fill(cache, 1));
+        fill(prices, 2);
+
+        database.run("update secret set word = 'new'");
+        awaitValue(categories, 1, "new");
+        awaitValue(words, 1, "new");
+
+        database.run("delete from category where id = 2");
+        awaitValue(prices, 2, "");
+        assertThat(words.plans().get("")).contains("calls word_of()");
+    }
+
+    @Test
+    void aLookupByKeyLoadsAsSeldomAsWithARule() throws SQLException {
+        for (int id = 4; id <= 20; id++) {
+            database.run("insert into product values (" + id + ", 1, 0)");
+        }
+        List<ReadThrough<Integer, String>> caches = List.of(
+                proven(pod.cache("auto", PRICE, AUTO)),
+                proven(pod.cache("rule", PRICE, TEXT.follow("product(id)", LONG_BOUND))));
+        caches.forEach(FollowingPod::awaitNewProof);
+        Random random = new Random(1);
+        int reads = 2_500;
+        for (int i = 1; i <= reads; i++) {
+            int id = 1 + random.nextInt(20);
+            caches.forEach(cache -> cache.get(id));
+            if (i % 50 == 0) {
+                String price = "" + (100 + i);
+                database.run("update product set price = " + price + " where id = " + id);
+                caches.forEach(cache -> awaitValue(cache, id, price));
+            }
+        }
+
+        assertThat(caches.get(0).stats().loads())
+                .isLessThan(caches.get(1).stats().loads() + reads * 2 / 100);
     }
 
     @Test

@@ -90,7 +90,7 @@ final class CacheFeatures implements AutoCloseable {
             String type = parts.factory().getClass().getSimpleName();
             throw new IllegalStateException("its " + type + " does not use Lockstep. "
                     + (type.startsWith("Redisson")
-                            ? "See what the block 'Lockstep configuration' says about that factory"
+                            ? "Set lockstep.replace-redisson-factory=true, if it is the only factory and not @Primary"
                             : "Give it a LettuceConnectionFactory that is a bean"));
         }
         FactoryState state = stateByFactory.computeIfAbsent(

@@ -28,11 +28,12 @@ class RoundTripsIT {
         "lockstep.enabled=false, 3, 3, 3",
         "lockstep.enabled=true, 3, 4, 3",
         "lockstep.cache.prices.database=soon-equal, 3, 3, 3",
-        "lockstep.cache.prices.database=never-older, 4, 4, 4"
+        "lockstep.cache.prices.database=never-older, 4, 4, 4",
+        "lockstep.cache.prices.follow=auto, 4, 4, 5"
     })
     void cachedMethods(String property, int miss, int synchronizedMiss, int write) throws IOException {
         assumeThat(Shop.ON_MYSQL).isFalse();
-        String url = Shop.database();
+        String url = Shop.publishedDatabase();
         int port = URI.create(url.substring("jdbc:".length())).getPort();
         try (LocalDeployment redis = LocalRedis.standalone().start();
                 counter;

@@ -255,8 +255,11 @@ public final class DatabaseCaches
             }
             return new CacheOpener.OpenCache(readThrough, source);
         } catch (DatabaseException e) {
+            // The name of the underlying cache has the key prefix, and means nothing for a pattern.
+            String message = String.valueOf(e.getMessage())
+                    .replace("The cache " + resolver.cacheName() + " ", "The cache " + group.pattern + " ");
             throw new IllegalStateException(
-                    group.mainSetting() + ": " + e.getMessage() + (e.isTableMissing() ? MIGRATION_ADVICE : ""), e);
+                    group.mainSetting() + ": " + message + (e.isTableMissing() ? MIGRATION_ADVICE : ""), e);
         } catch (SQLException e) {
             throw new DataAccessResourceFailureException(
                     "The database of the cache " + group.pattern + " cannot be reached: " + e.getMessage(), e);
