@@ -70,22 +70,31 @@ final class AutoPlanner implements Planner {
 
     /** What is known about a method under one schema. */
     private final class MethodState {
+        final String method;
         final TableTokens tokens;
         final int argumentCount;
         volatile Plan plan = Plan.EMPTY;
         volatile @Nullable String problem;
         private long createdAtNanos = nanoClock.getAsLong();
+        private int loggedTermCount;
 
-        MethodState(TableTokens tokens, int argumentCount) {
+        MethodState(String method, TableTokens tokens, int argumentCount) {
+            this.method = method;
             this.tokens = tokens;
             this.argumentCount = argumentCount;
         }
 
         void learn(Collection<Term> terms) {
             if (!plan.terms().containsAll(terms)) {
-                synchronized (this) {
-                    plan = plan.with(terms);
-                }
+                widen(terms);
+            }
+        }
+
+        private synchronized void widen(Collection<Term> terms) {
+            plan = plan.with(terms);
+            if (plan.terms().size() > loggedTermCount) {
+                loggedTermCount = plan.terms().size();
+                log.info("The cache {}{} {}", cacheName, method.isEmpty() ? "" : " in " + method, describe());
             }
         }
 
@@ -96,8 +105,8 @@ final class AutoPlanner implements Planner {
                 plan = Plan.EMPTY;
                 problem = null;
             }
-            plan = plan.with(terms);
             problem = loadProblem == null ? problem : loadProblem;
+            widen(terms);
         }
 
         String describe() {
@@ -119,10 +128,10 @@ final class AutoPlanner implements Planner {
         String name = statesByMethod.containsKey(method) || statesByMethod.size() < MAX_METHODS ? method : "";
         MethodState state = statesByMethod.get(name);
         if (state == null || state.tokens != tokens) {
-            state = new MethodState(tokens, call.arguments().size());
+            state = new MethodState(name, tokens, call.arguments().size());
             statesByMethod.put(name, state);
         }
-        Verifier verifier = new Verifier(entry.keyspace(), name, state, inputs);
+        Verifier verifier = new Verifier(entry.keyspace(), state, inputs);
         return Objects.requireNonNull(verifier.keyspaceOf(state.plan.predict(inputs, tokens)));
     }
 
@@ -145,9 +154,9 @@ final class AutoPlanner implements Planner {
         private final TableTokens tokens;
         private final List<?> inputs;
 
-        Verifier(Keyspace keyspace, String method, MethodState state, List<?> inputs) {
+        Verifier(Keyspace keyspace, MethodState state, List<?> inputs) {
             this.keyspace = keyspace;
-            this.method = method;
+            method = state.method;
             this.state = state;
             this.inputs = inputs;
             tokens = state.tokens;

@@ -83,7 +83,8 @@ public final class StatementLog {
 
     private @Nullable List<String> readSearchPath(Connection connection) {
         try (PreparedStatement statement = connection.prepareStatement(
-                        queries.isMysql() ? "select lower(database())" : "select unnest(current_schemas(false))");
+                        "select " + (queries.isMysql() ? "lower(database())" : "unnest(current_schemas(false))")
+                                + " as lockstep_schema");
                 ResultSet rows = statement.executeQuery()) {
             List<String> schemas = new ArrayList<>();
             while (rows.next()) {
