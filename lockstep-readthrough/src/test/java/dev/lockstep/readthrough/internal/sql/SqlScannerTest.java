@@ -50,7 +50,16 @@ class SqlScannerTest {
             select * from a left join b on a.id = 1 and b.x = 2 -> a b(x=2)
             select * from a right join b on a.id = 1 and b.x = 2 -> a b
             select * from a full join b on a.id = 1 and b.x = 2 -> a b
-            select * from a left join b join c on b.x = c.x and y = 1 on a.id = b.id -> refused
+            select * from a join b join c on x = 1 -> a b c
+            select * from (a full join b using (id)), c where id = 1 -> a b c
+            select * from s.a, t.a where a.id = 1 -> s.a t.a
+            select * from a offset, b where id = 1 -> a(id=1) b(id=1)
+            select * from ((select * from a) t join b on b.x = 1) -> a b(x=1)
+            select * from a where id = 1 = false -> a
+            select * from a where (x, y) in ((select 1, 2)) and (select x, y from b) in ((1, 2)) -> a b
+            select * from a where (select x, y, z) in ((1, 2, 3)) -> a
+            select * from a where id = 1 union values (1) -> a(id=1)
+            with t as (select 1) select * from t, (with b as (select 1) select 1) u union select 1 from b -> b
             select * from a full join b using (id) where id = 1 -> a b
             select * from a natural full join b where id = 1 -> a b
             select * from (a left join b on b.x = 1), c where c.id = 2 -> a b(x=1) c(id=2)
@@ -66,11 +75,7 @@ class SqlScannerTest {
             """)
     void findsTablesAndTheEqualitiesThatRestrictThem(String sql, String expected) {
         for (boolean isMysql : List.of(false, true)) {
-            if (expected.equals("refused")) {
-                assertThat(SqlScanner.scan(sql, isMysql).problem()).contains("unknown form of FROM");
-            } else {
-                assertThat(readsOf(sql, isMysql)).isEqualTo(expected);
-            }
+            assertThat(readsOf(sql, isMysql)).isEqualTo(expected);
         }
     }
 
@@ -83,6 +88,9 @@ class SqlScannerTest {
                 .isEqualTo("a(id=?1)");
         assertThat(readsOf("select 1--1 from a", true)).isEqualTo("a");
         assertThat(readsOf("select 1 -- x\r from a", false)).isEqualTo("a");
+        assertThat(readsOf("select 1 -- x\r from a\n from b", true)).isEqualTo("b");
+        assertThat(readsOf("select 1 # 2 from a", false)).isEqualTo("a");
+        assertThat(readsOf("select * from a T, b t where t.id = 1", true)).isEqualTo("a b(id=1)");
         assertThat(readsOf("select 1 from dual", true)).isEmpty();
         assertThat(readsOf("set search_path = acme", false)).isEmpty();
     }
@@ -103,6 +111,11 @@ class SqlScannerTest {
             both -> with t as (delete from a returning *) select * from t -> not a SELECT
             both -> with t as (select 1) delete from a -> not a SELECT
             both -> with t select 1 -> WITH
+            both -> set statement x = 1 for select 1 from a -> not a SELECT
+            both -> select * from a left join b join c on b.x = c.x and y = 1 on a.id = b.id -> unknown form of FROM
+            both -> select * from (a where id = 1) -> unknown form of FROM
+            both -> select * from a t group, b -> unknown form of FROM
+            both -> select (select 1) f(2) -> calls f()
             both -> select 1 from a; select 1 from b -> several statements
             both -> {call p()} -> symbol {
             both -> select 1from a -> begins with a digit
