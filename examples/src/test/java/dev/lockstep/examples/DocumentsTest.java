@@ -160,6 +160,7 @@ class DocumentsTest {
                 "README",
                 "docs/spring",
                 "docs/database",
+                "docs/follow",
                 "docs/operate",
                 "docs/migrate",
                 "docs/install",
@@ -345,7 +346,7 @@ class DocumentsTest {
 
     @Test
     void everySettingOfACacheInFrontOfADatabaseIsInItsPage() {
-        String page = Repository.read("docs/database.md");
+        String page = Repository.read("docs/database.md") + Repository.read("docs/follow.md");
         assertThat(Stream.of(CacheSpec.class.getDeclaredMethods())
                         .filter(method -> Modifier.isPublic(method.getModifiers()))
                         .map(Method::getName)
