@@ -329,7 +329,7 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
             List<Row> rows = results.get(key);
             if (rows == null) {
                 rows = parameters.length == 0
-                        ? Row.executeUnprepared(connection, sql)
+                        ? Row.executeUnprepared(connection, Row.TAG + sql)
                         : Row.queryAll(connection, sql, parameters);
                 results.put(key, rows);
             }

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 /** One row of a query's result, as text. Column indexes start at 0. */
 record Row(List<@Nullable String> columns) {
 
-    /** Lets users filter these statements out of an SQL log. */
-    private static final String TAG = "/* lockstep_follow */ ";
+    /** Lets users filter the recurring queries out of an SQL log. A replication command must not begin with it. */
+    static final String TAG = "/* lockstep_follow */ ";
 
     /** Runs statements, and returns the first result set. Users' text goes only into the parameters. */
     static List<Row> queryAll(Connection connection, String sql, String... parameters) throws SQLException {
@@ -48,7 +48,7 @@ record Row(List<@Nullable String> columns) {
     static List<Row> executeUnprepared(Connection connection, String sql) throws SQLException {
         try (Statement statement = connection.createStatement()) {
             statement.setEscapeProcessing(false);
-            return statement.execute(TAG + sql) ? read(statement.getResultSet()) : List.of();
+            return statement.execute(sql) ? read(statement.getResultSet()) : List.of();
         }
     }
 
