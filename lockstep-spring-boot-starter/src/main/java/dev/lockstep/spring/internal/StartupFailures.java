@@ -1,5 +1,8 @@
 package dev.lockstep.spring.internal;
 
+import org.jspecify.annotations.Nullable;
+import org.springframework.boot.diagnostics.AbstractFailureAnalyzer;
+import org.springframework.boot.diagnostics.FailureAnalysis;
 import org.springframework.core.env.Environment;
 import org.springframework.util.StringUtils;
 
@@ -10,8 +13,28 @@ public final class StartupFailures {
 
     private StartupFailures() {}
 
+    private static final class Failure extends IllegalStateException {
+        private static final long serialVersionUID = 1;
+
+        Failure(String message, @Nullable Throwable cause) {
+            super(message, cause);
+        }
+    }
+
+    /** Makes Spring Boot end its log with the message, instead of with a stack trace. */
+    static final class Analyzer extends AbstractFailureAnalyzer<Failure> {
+        @Override
+        protected FailureAnalysis analyze(Throwable rootFailure, Failure failure) {
+            return new FailureAnalysis(failure.getMessage(), null, failure);
+        }
+    }
+
     public static IllegalStateException of(String message) {
-        return new IllegalStateException(withAdvice(message));
+        return of(message, null);
+    }
+
+    public static IllegalStateException of(String message, @Nullable Throwable cause) {
+        return new Failure(withAdvice(message), cause);
     }
 
     /** A message of several lines may end with SQL to paste, so the advice then gets its own line. */

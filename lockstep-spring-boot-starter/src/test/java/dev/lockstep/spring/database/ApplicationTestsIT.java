@@ -2,17 +2,21 @@ package dev.lockstep.spring.database;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.spring.internal.report.LockstepHealth;
+import java.util.Objects;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.diagnostics.FailureAnalyzer;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.core.io.support.SpringFactoriesLoader;
 import org.springframework.jdbc.core.JdbcTemplate;
 
 /** The cache properties of production stay in place while an application's tests change the database or turn caching off. */
@@ -70,5 +74,20 @@ class ApplicationTestsIT {
             })
     void anyOtherRefusalNamesTheWayOut(String property) {
         assertThatThrownBy(() -> start(property)).hasMessageContaining("lockstep.enabled=false");
+    }
+
+    @Test
+    void springBootReportsARefusalWithoutAStackTrace() {
+        Throwable failure = catchThrowable(() -> start("lockstep.database.create-tables=false"));
+
+        assertThat(
+                        SpringFactoriesLoader.forDefaultResourceLocation()
+                                .load(FailureAnalyzer.class, (type, name, needsArguments) -> {})
+                                .stream()
+                                .map(analyzer -> analyzer.analyze(failure))
+                                .filter(Objects::nonNull)
+                                .findFirst())
+                .hasValueSatisfying(
+                        analysis -> assertThat(analysis.getDescription()).contains("create-tables=true"));
     }
 }

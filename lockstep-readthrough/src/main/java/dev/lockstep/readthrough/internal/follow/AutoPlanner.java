@@ -68,6 +68,11 @@ final class AutoPlanner implements Planner {
         rowPolicy = new GenerationPolicy("", config.maxLoadMillis());
     }
 
+    /** Spring's caches of one pattern share a name here, which would tell users nothing. */
+    private String subjectOf(String method) {
+        return method.isEmpty() ? "cache " + cacheName : "cached method " + method;
+    }
+
     /** What is known about a method under one schema. */
     private final class MethodState {
         final String method;
@@ -94,7 +99,7 @@ final class AutoPlanner implements Planner {
             plan = plan.with(terms);
             if (plan.terms().size() > loggedTermCount) {
                 loggedTermCount = plan.terms().size();
-                log.info("The cache {}{} {}", cacheName, method.isEmpty() ? "" : " in " + method, describe());
+                log.info("The {} {}", subjectOf(method), describe());
             }
         }
 
@@ -272,11 +277,7 @@ final class AutoPlanner implements Planner {
 
         private void warn(String problem) {
             if (tokens.schema() != FollowedSchema.UNKNOWN && warnedMethods.add(method)) {
-                log.warn(
-                        "Values of the cache {}{} live at most the bound, since a load {}",
-                        cacheName,
-                        method.isEmpty() ? "" : " from " + method,
-                        problem);
+                log.warn("Values of the {} live at most the bound, since a load {}", subjectOf(method), problem);
             }
         }
     }

@@ -495,7 +495,9 @@ public final class DatabaseGate implements Gate, AutoCloseable {
                 failed = false;
             } catch (SQLException | RuntimeException e) {
                 if (!failed && !shutDown) {
-                    log.warn("The table lockstep_gate cannot be read, so reads bypass the cache: {}", e.getMessage());
+                    log.warn(
+                            "The table lockstep_gate cannot be read, so reads bypass the cache, unless it has stale-if-error: {}",
+                            e.getMessage());
                     pollFaster(); // the pool may have more connections that are dead, or lead to a demoted primary
                 }
                 failed = true;

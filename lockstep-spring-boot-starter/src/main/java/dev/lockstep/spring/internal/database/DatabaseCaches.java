@@ -385,9 +385,7 @@ public final class DatabaseCaches
             }
         }
         if (!failures.isEmpty()) {
-            throw new IllegalStateException(
-                    StartupFailures.withAdvice(mergeMessages(failures)),
-                    failures.get(0).getCause());
+            throw StartupFailures.of(mergeMessages(failures), failures.get(0).getCause());
         }
         return opened;
     }
