@@ -131,6 +131,13 @@ class AwkwardChangesIT {
                                         "create or replace view b as select * from a where id > 1",
                                         "ddl")
                                 .reading("select v from b where id = %s"),
+                        new Change(
+                                        "a UUID without dashes",
+                                        "create table t (id char(32) primary key, v int)",
+                                        "insert into t values ('f47ac10b58cc4372a5670e02b2c3d479', 1)",
+                                        null)
+                                .reading("select v from t where id = replace('%s', '-', '')")
+                                .of("f47ac10b-58cc-4372-a567-0e02b2c3d479"),
                         new Change("a whole table", TABLE, UPDATE, "table").following("t(*)"),
                         new Change("a rule in capitals", TABLE, UPDATE, null).following(" T ( ID ) ")),
                 SERVER.isMysql() ? ofMysql() : ofPostgresql());
@@ -337,26 +344,6 @@ class AwkwardChangesIT {
             } else {
                 awaitStatus(cache, now -> String.valueOf(now.lastEmptying()).matches("(" + change.emptiedBy + ") .*"));
             }
-        }
-    }
-
-    @Test
-    void aUuidGoesWithItsRowInAColumnWithoutDashes() throws SQLException {
-        TestDatabase database = database("create table t (id char(32) primary key, v int)");
-        try (FollowingPod pod = new FollowingPod(REDIS.uri(), database.url)) {
-            ReadThrough<String, String> cache = pod.caches.cache(
-                    "dashes",
-                    (connection, key) ->
-                            Sql.queryString(connection, "select v from t where id = '" + key.replace("-", "") + "'"),
-                    FollowingPod.TEXT.follow("t(id)", FollowingPod.LONG_BOUND));
-            awaitStatus(cache, FollowStatus::isProven);
-            fill(cache, "f47ac10b-58cc-4372-a567-0e02b2c3d479");
-            fill(cache, "2");
-
-            database.run("insert into t values ('f47ac10b58cc4372a5670e02b2c3d479', 1)");
-
-            awaitValue(cache, "f47ac10b-58cc-4372-a567-0e02b2c3d479", "1");
-            assertThat(cache.peek("2").isFound()).isTrue();
         }
     }
 

@@ -26,7 +26,7 @@ final class Equalities {
 
     final List<Equality> constants = new ArrayList<>();
 
-    /** Equalities with a parameter under a cast or a function. They have no values. */
+    /** Equalities with a constant under a cast or a function. They have no values. */
     final List<Equality> conversions = new ArrayList<>();
 
     /** In both directions. */
@@ -71,20 +71,22 @@ final class Equalities {
     private void addEquation(List<Token> left, List<Token> right) {
         if (isQualifiedColumn(left) && isQualifiedColumn(right) && links.size() < 2 * MAX_EQUALITIES) {
             links.add(new Link(left, right));
-        } else if (isConvertedParameter(right)) {
+        } else if (isConvertedValue(right)) {
             addColumn(left, List.of(), conversions);
         } else {
             add(left, List.of(right));
         }
     }
 
-    /** Such as {@code ?::uuid} or {@code uuid_to_bin(?, 1)}. */
-    private static boolean isConvertedParameter(List<Token> tokens) {
-        return (tokens.size() == 2 && tokens.get(0).isName())
-                ? at(tokens.get(1).inner(), 0).value() instanceof Query.Parameter
-                : tokens.size() == 4
-                        && tokens.get(0).value() instanceof Query.Parameter
-                        && tokens.get(1).is(":");
+    /** Such as {@code ?::uuid}, {@code uuid_to_bin(?, 1)} or {@code unhex(replace(?, '-', ''))}. */
+    private static boolean isConvertedValue(List<Token> tokens) {
+        if (tokens.size() == 2 && tokens.get(0).isName()) {
+            List<Token> argument = split(tokens.get(1).inner(), ",").get(0);
+            return at(argument, 0).category() == Category.VALUE || isConvertedValue(argument);
+        }
+        return tokens.size() == 4
+                && tokens.get(0).category() == Category.VALUE
+                && tokens.get(1).is(":");
     }
 
     private static boolean isQualifiedColumn(List<Token> tokens) {

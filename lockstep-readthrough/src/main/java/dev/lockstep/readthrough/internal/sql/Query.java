@@ -24,7 +24,7 @@ public record Query(
      * @param schema null if the name is unqualified
      * @param filters each alone selects all rows that can affect the result, provided that the table has its column
      * @param likelyFilters hold unless the database converts types: those that a join passes on from another table, and equalities with a
-     *     converted parameter, which have no values
+     *     converted constant, which have no values
      */
     public record TableRead(@Nullable String schema, String table, List<Filter> filters, List<Filter> likelyFilters) {
         public List<Filter> allFilters() {

@@ -149,6 +149,7 @@ class SqlScannerTest {
             select * from a left join b on b.id = a.parent where a.id = ? -> none
             select * from b left join a on b.a_id = a.id and a.id = ? -> none
             select * from b where id = ?::uuid and x = uuid_to_bin(?, 1) and y = lower(z) -> (id=)(x=)
+            select * from b where id = unhex(replace(?, '-', '')) and x = '1'::int and y = abs(abs(z)) -> (id=)(x=)
             """)
     void passesFiltersAlongJoinsAndThroughConversions(String sql, String expected) {
         assertThat(SqlScanner.scan(sql, false).reads().stream()
