@@ -10,6 +10,7 @@ import static dev.lockstep.readthrough.FollowingPod.fill;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -23,6 +24,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -190,6 +192,31 @@ class AutoFollowIT {
                         SERVER.isMysql()
                                 ? "lockstep.follow.tables"
                                 : "alter publication lockstep add table only public.secret;");
+    }
+
+    @Test
+    void oneMessageHasTheSqlForAllTablesOfALoadAndThePlanForgetsIt() throws SQLException {
+        assumeFalse(SERVER.isMysql(), "MySQL has no publication");
+        database.run("create table tag (secret_id int, name text)", "insert into tag values (1, 'old')");
+        ReadThrough<Integer, String> tags = learned(
+                pod.cache("tags", "select name from secret s join tag t on t.secret_id = s.id where s.id = %s", AUTO));
+        fill(tags, 1);
+        fill(tags, 2);
+
+        Pattern.compile("alter [^;]+;")
+                .matcher(tags.plans().get(""))
+                .results()
+                .forEach(sql -> database.run(sql.group()));
+
+        AtomicInteger unusedKey = new AtomicInteger(100);
+        await().atMost(PATIENCE)
+                .until(() -> tags.get(unusedKey.incrementAndGet()).isEmpty()
+                        && tags.plans().containsValue("follows secret(id=#key), tag"));
+        tags.get(2); // finds an entry from before
+        assertThat(tags.plans()).containsValue("follows secret(id=#key), tag");
+        fill(tags, 1);
+        database.run("update tag set name = 'new'");
+        awaitValue(tags, 1, "new");
     }
 
     @Test

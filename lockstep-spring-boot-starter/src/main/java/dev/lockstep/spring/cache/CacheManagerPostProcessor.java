@@ -254,11 +254,12 @@ final class CacheManagerPostProcessor
             return "the application has its own cache manager or writer. Set " + CacheFeatures.ALL_MANAGERS + "=true";
         }
         Map.Entry<String, CacheManager> first = managers.entrySet().iterator().next();
+        Class<?> type = first.getValue().getClass();
         return "the bean " + first.getKey() + " is a "
-                + first.getValue().getClass().getSimpleName()
+                + (type.isAnonymousClass() ? type.getSuperclass() : type).getSimpleName()
                 + (AutoConfiguredBeans.contains(beans, first.getKey())
                         ? ". Set spring.cache.type=redis"
-                        : ". Expected a RedisCacheManager");
+                        : ". Expected a RedisCacheManager: remove the bean, and set spring.cache.type=redis");
     }
 
     /**

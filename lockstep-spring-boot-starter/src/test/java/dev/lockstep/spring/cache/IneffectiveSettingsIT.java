@@ -63,9 +63,12 @@ class IneffectiveSettingsIT {
     @Test
     void aManagerWithoutRedisIsNamed(CapturedOutput output) {
         CachesIT.shop(servers, NEAR)
-                .withBean("mine", ConcurrentMapCacheManager.class, () -> new ConcurrentMapCacheManager())
-                .run(application ->
-                        assertThat(output).contains(WARNING, "the bean mine", "Expected a RedisCacheManager"));
+                .withBean("mine", ConcurrentMapCacheManager.class, () -> new ConcurrentMapCacheManager() {})
+                .run(application -> assertThat(output)
+                        .contains(
+                                WARNING,
+                                "the bean mine is a ConcurrentMapCacheManager",
+                                "Expected a RedisCacheManager"));
     }
 
     @Test

@@ -3,6 +3,7 @@ package dev.lockstep.spring.database;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -20,6 +21,9 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.cache.Cache;
 import org.springframework.cache.annotation.Cacheable;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -267,5 +271,18 @@ class AutoFollowIT {
                 .hasMessageContainingAll("follow=auto", "lockstep.follow.tables", "products");
         assertThatThrownBy(() -> start("lockstep.cache.prices.follow=auto, product(id)"))
                 .hasMessageContaining("auto alone");
+    }
+
+    @Test
+    @ExtendWith(OutputCaptureExtension.class)
+    void theStartWarnsOfTablesThatAreNotPublished(CapturedOutput output) {
+        assumeFalse(Shop.ON_MYSQL, "MySQL has no publication");
+        TestDatabase.runAt(database, "alter publication lockstep drop table currency");
+        start("lockstep.follow.tables=*").close();
+        assertThat(output).contains("follow=auto cannot follow all of", "add table only public.currency;");
+
+        TestDatabase.runAt(database, "alter publication lockstep drop table product");
+        start().close();
+        assertThat(output).contains("follow=auto follows no table");
     }
 }

@@ -45,6 +45,8 @@ final class AutoPlanner implements Planner {
     /** Plans only widen, so the next load replaces one that is this old. */
     private static final long PLAN_LIFETIME_NANOS = TimeUnit.HOURS.toNanos(1);
 
+    private static final int MAX_WARNINGS = 200;
+
     private final String cacheName;
     private final FollowedCache followed;
     private final QueryCache queries;
@@ -52,7 +54,8 @@ final class AutoPlanner implements Planner {
     private final GenerationPolicy rowPolicy;
     private final LongSupplier nanoClock;
     private final Map<String, MethodState> statesByMethod = new ConcurrentHashMap<>();
-    private final Set<String> warnedMethods = ConcurrentHashMap.newKeySet();
+    /** Pairs of a method and a problem. */
+    private final Set<List<String>> warned = ConcurrentHashMap.newKeySet();
 
     AutoPlanner(
             String cacheName,
@@ -97,10 +100,6 @@ final class AutoPlanner implements Planner {
 
         private synchronized void widen(Collection<Term> terms) {
             plan = plan.with(terms);
-            if (plan.terms().size() > loggedTermCount) {
-                loggedTermCount = plan.terms().size();
-                log.info("The {} {}", subjectOf(method), describe());
-            }
         }
 
         synchronized void onLoad(Collection<Term> terms, @Nullable String loadProblem) {
@@ -112,11 +111,20 @@ final class AutoPlanner implements Planner {
             }
             problem = loadProblem == null ? problem : loadProblem;
             widen(terms);
+            if (problem == null) {
+                // It may come from an entry that was stored before a table was published.
+                plan = plan.without(Term.of(Dependency.BOUND));
+            }
+            if (plan.terms().size() > loggedTermCount) {
+                loggedTermCount = plan.terms().size();
+                log.info("The {} {}", subjectOf(method), describe());
+            }
         }
 
         String describe() {
             String tables = plan.describe(argumentCount, tokens);
-            String bounded = "lives at most the bound" + (problem == null ? "" : ", since a load " + problem);
+            String bounded =
+                    "lives at most the bound" + (problem == null ? " in another process" : ", since a load " + problem);
             if (!plan.terms().contains(Term.of(Dependency.BOUND))) {
                 return "follows " + tables;
             }
@@ -247,11 +255,11 @@ final class AutoPlanner implements Planner {
             dependencies.removeIf(
                     rows -> Dependency.columnOf(rows) != null && chosen.contains(Dependency.tableOf(rows)));
 
-            String problem = load.problem();
+            String problem = load.problems().isEmpty() ? null : join(load.problems());
             if (problem != null) {
                 dependencies.add(Dependency.BOUND);
                 terms.add(Term.of(Dependency.BOUND));
-                warn(problem);
+                warn(load.problems());
             }
             state.onLoad(terms, problem);
             return Objects.requireNonNull(keyspaceOf(dependencies));
@@ -275,10 +283,26 @@ final class AutoPlanner implements Planner {
             return Term.of(read.table());
         }
 
-        private void warn(String problem) {
-            if (tokens.schema() != FollowedSchema.UNKNOWN && warnedMethods.add(method)) {
-                log.warn("Values of the {} live at most the bound, since a load {}", subjectOf(method), problem);
+        private void warn(Collection<String> problems) {
+            if (tokens.schema() == FollowedSchema.UNKNOWN || warned.size() >= MAX_WARNINGS) {
+                return;
+            }
+            List<String> unreported = problems.stream()
+                    .filter(problem -> warned.add(List.of(method, problem)))
+                    .toList();
+            if (!unreported.isEmpty()) {
+                log.warn(
+                        "Values of the {} live at most the bound, since a load {}",
+                        subjectOf(method),
+                        join(unreported));
             }
         }
+    }
+
+    /** A problem may end with SQL to paste. */
+    private static String join(Collection<String> problems) {
+        return problems.stream()
+                .reduce((first, next) -> first + (first.endsWith(";") ? "" : ".") + " It also " + next)
+                .orElseThrow();
     }
 }

@@ -148,7 +148,9 @@ public final class FollowerSupervisor {
                         + "). Expected the same database on the primary.");
             }
             if (cache.isAuto()) {
-                cache.adopt(readSchema(cache));
+                warnOfUnfollowedTables(
+                        checked.rules().errorsByCache().get(cache.name()),
+                        cache.adopt(readSchema(cache)).schema());
             } else {
                 cache.applyResolution(checked.rules());
             }
@@ -174,6 +176,18 @@ public final class FollowerSupervisor {
         if (redisError != null) {
             throw new DatabaseException(errorPrefix + "Redis says: " + redisError
                     + ". Its user needs +eval +get +set +del +time +pttl +pexpireat");
+        }
+    }
+
+    /** @param error about the tables that a pattern matches, which never prevent the start */
+    private static void warnOfUnfollowedTables(@Nullable String error, FollowedSchema schema) {
+        if (error != null) {
+            log.warn(
+                    "follow=auto cannot follow all of {}. Values that read the others live at most the bound. {}",
+                    TableDiscovery.SETTING,
+                    error);
+        } else if (schema.relations().stream().allMatch(relation -> relation.table() == null)) {
+            log.warn("follow=auto follows no table, so all values live at most the bound. {}", TableDiscovery.ADVICE);
         }
     }
 

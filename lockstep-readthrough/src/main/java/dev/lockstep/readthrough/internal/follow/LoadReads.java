@@ -15,6 +15,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +26,7 @@ final class LoadReads {
     /** A lookup of more keys depends on the whole table. */
     static final int MAX_ROWS = 16;
 
+    private static final int MAX_PROBLEMS = 32;
     private static final int UUID_BYTES = 16;
 
     private static final String SEE_RULES = ". Rewrite it, or name its tables in rules instead of auto";
@@ -40,13 +42,13 @@ final class LoadReads {
     private final TableTokens tokens;
     private final Set<Read> reads = new LinkedHashSet<>();
     private final Set<Relation> expandedViews = new HashSet<>();
-    private @Nullable String problem;
+    private final Set<String> problems = new LinkedHashSet<>();
 
     LoadReads(StatementLog statements, TableTokens tokens) {
         this.tokens = tokens;
-        problem = statements.gap();
+        Optional.ofNullable(statements.gap()).ifPresent(this::report);
         statements.executions().forEach(execution -> add(execution, "ran a statement that "));
-        if (reads.isEmpty()) {
+        if (reads.isEmpty() && problems.isEmpty()) {
             report(
                     "ran no query that Lockstep saw. Query the database on the calling thread, by the loader's connection,"
                             + " JdbcTemplate, JPA or MyBatis");
@@ -57,14 +59,15 @@ final class LoadReads {
         return reads;
     }
 
-    /** Why the value may depend on more, as the end of the sentence "A load …"; null if the reads are complete. */
-    @Nullable
-    String problem() {
-        return problem;
+    /** Why the value may depend on more, each as the end of the sentence "A load …"; empty if the reads are complete. */
+    Collection<String> problems() {
+        return problems;
     }
 
     private void report(String text) {
-        problem = problem == null ? text : problem;
+        if (problems.size() < MAX_PROBLEMS) {
+            problems.add(text);
+        }
     }
 
     private void add(Execution execution, String subject) {

@@ -48,6 +48,11 @@ record Plan(Set<Term> terms) {
                 all.size() <= MAX_TERMS ? all : added.stream().limit(MAX_TERMS).collect(Collectors.toSet()));
     }
 
+    Plan without(Term term) {
+        Set<Term> rest = new LinkedHashSet<>(terms);
+        return rest.remove(term) ? new Plan(rest) : this;
+    }
+
     NavigableSet<String> predict(List<?> inputs, TableTokens tokens) {
         NavigableSet<String> dependencies = new TreeSet<>();
         for (Term term : terms) {

@@ -20,6 +20,7 @@ record CatalogListing(boolean isMysql, Queries queries) {
      * @param quotedName qualified, for SQL that the user runs
      * @param isSafeToPublish whether its updates still work once it is published
      * @param version changes with its definition
+     * @param takesFullIdentity whether it can be published safely with {@code replica identity full}
      */
     record Entry(
             String schema,
@@ -30,7 +31,8 @@ record CatalogListing(boolean isMysql, Queries queries) {
             boolean isSafeToPublish,
             String quotedName,
             String oid,
-            String version) {}
+            String version,
+            boolean takesFullIdentity) {}
 
     private static final String POSTGRESQL_RELATIONS = """
             with publication as (select oid, puballtables from pg_publication where pubname = 'lockstep'),
@@ -44,7 +46,10 @@ record CatalogListing(boolean isMysql, Queries queries) {
                 and indimmediate and not exists (select from pg_attribute
                   where attrelid = c.oid and attnum = any (i.indkey::int2[]) and attgenerated <> '')),
               case c.relkind when 'r' then 'only ' else '' end || format('%I.%I', n.nspname, c.relname), c.oid,
-              concat(c.xmin, ' ', (select string_agg(xmin::text, ',' order by oid) from pg_rewrite where ev_class = c.oid))
+              concat(c.xmin, ' ', (select string_agg(xmin::text, ',' order by oid) from pg_rewrite where ev_class = c.oid)),
+              c.relkind = 'r' and c.relpersistence = 'p' and c.relreplident <> 'i'
+                and not exists (select from pg_publication_rel where prrelid = c.oid)
+                and not exists (select from pg_attribute where attrelid = c.oid and attgenerated <> '' and not attisdropped)
             from pg_class c join pg_namespace n on n.oid = c.relnamespace
             where c.relkind in ('r', 'p', 'v', 'm', 'f') and n.nspname !~ '^(pg_|information_schema$)'
             order by 1, 2""";
@@ -75,7 +80,7 @@ record CatalogListing(boolean isMysql, Queries queries) {
               and not exists (select from pg_depend where classid = p.tableoid and objid = p.oid and deptype = 'e')""";
 
     private static final String MYSQL_RELATIONS = """
-            select table_schema, table_name, table_type = 'VIEW', 0, 0, 0, '', '', '' from information_schema.tables
+            select table_schema, table_name, table_type = 'VIEW', 0, 0, 0, '', '', '', 0 from information_schema.tables
             where %s order by 1, 2""";
 
     private static final String MYSQL_KEYS = """
@@ -111,7 +116,8 @@ record CatalogListing(boolean isMysql, Queries queries) {
                         row.isTrue(5),
                         row.text(6),
                         row.text(7),
-                        row.text(8)))
+                        row.text(8),
+                        row.isTrue(9)))
                 .toList();
     }
 

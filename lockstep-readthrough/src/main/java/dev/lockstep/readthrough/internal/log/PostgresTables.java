@@ -75,6 +75,9 @@ record PostgresTables(
             RuleResolver resolver =
                     new RuleResolver(catalog, tables, schemas, cache.getKey(), publicationState, fingerprint);
             publicationState.report(resolver.result.problems);
+            if (cache.getValue().isEmpty() && publicationState == PostgresPublication.MISSING) {
+                resolver.result.problems.add("follow=auto follows only published tables. " + TableDiscovery.ADVICE);
+            }
             for (Rule rule : cache.getValue()) {
                 resolver.resolve(rule);
             }

@@ -27,6 +27,9 @@ public final class TableDiscovery {
 
     public static final String SETTING = "lockstep.follow.tables or CachedDatabase.followTables";
 
+    public static final String ADVICE =
+            "Name your tables, or * for all, in " + SETTING + ", and the start prints the SQL that they need";
+
     /** Keeps channels apart from the names of caches. */
     private static final String CHANNEL_PREFIX = "\0";
 
@@ -160,11 +163,17 @@ public final class TableDiscovery {
         if (table.isView()) {
             return "Follow a table of the view's schema " + table.schema();
         }
-        if (table.isPublished() || !table.isSafeToPublish()) {
-            return listIt + (table.isPublished() ? "" : ", and the next start prints the SQL that publishes it safely");
+        if (table.isPublished()) {
+            return listIt;
         }
-        return (selection.isEmpty() ? "Run" : listIt + ", and run") + ": alter publication lockstep add table "
-                + table.quotedName() + ";";
+        if (!table.isSafeToPublish() && !table.takesFullIdentity()) {
+            return selection.isEmpty()
+                    ? ADVICE
+                    : listIt + ", and the next start prints the SQL that publishes it safely";
+        }
+        return (selection.isEmpty() ? "Run: " : listIt + ", and run: ")
+                + (table.isSafeToPublish() ? "" : "alter table " + table.quotedName() + " replica identity full; ")
+                + "alter publication lockstep add table " + table.quotedName() + ";";
     }
 
     /** Describes what the log follows, given how it has resolved the result of {@link #addRules}. */
