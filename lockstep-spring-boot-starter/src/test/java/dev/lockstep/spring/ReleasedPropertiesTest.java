@@ -6,10 +6,12 @@ import dev.lockstep.spring.cache.LockstepCacheProperties;
 import dev.lockstep.spring.database.LockstepDatabaseProperties;
 import java.io.IOException;
 import java.lang.reflect.Constructor;
+import java.lang.reflect.Method;
 import java.lang.reflect.Parameter;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -18,8 +20,10 @@ import org.junit.jupiter.api.Test;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.BindConstructorProvider;
 import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.bind.DataObjectPropertyName;
 import org.springframework.boot.context.properties.bind.DefaultValue;
+import org.springframework.util.ReflectionUtils;
 
 /**
  * Whether each released property keeps its name, its values and its default. It reads the records, since Spring Boot's metadata
@@ -62,7 +66,21 @@ class ReleasedPropertiesTest {
             DefaultValue usual = property.getAnnotation(DefaultValue.class);
             if (usual != null && usual.value().length > 0) {
                 today.add(name + " is " + String.join(",", usual.value()) + " if not given");
+            } else if (usual == null) {
+                describeComputedDefault(name, group, property.getName());
             }
+        }
+    }
+
+    /** A default that depends on another property is what the group has when nothing is set. */
+    private void describeComputedDefault(String name, Class<?> group, String component) {
+        Method accessor = ReflectionUtils.findMethod(group, component);
+        Object value = accessor == null
+                ? null
+                : ReflectionUtils.invokeMethod(accessor, new Binder(List.of()).bindOrCreate("unset", group));
+        if (value != null) {
+            describe(name, accessor.getGenericReturnType());
+            today.add(name + " is " + value.toString().toLowerCase(Locale.ROOT) + " if not given");
         }
     }
 }
