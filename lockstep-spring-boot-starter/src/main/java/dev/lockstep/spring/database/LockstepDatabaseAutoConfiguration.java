@@ -71,11 +71,18 @@ public class LockstepDatabaseAutoConfiguration {
                 .collect(Collectors.toUnmodifiableSet());
     }
 
+    private static CacheNames cacheNames(Environment environment) {
+        return new CacheNames(
+                cachePatterns(environment, level -> level != Level.NONE),
+                cachePatterns(environment, level -> level == Level.NONE));
+    }
+
     static class OnDatabaseCacheCondition implements Condition {
 
         @Override
         public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
-            return !cachePatterns(context.getEnvironment(), any -> true).isEmpty();
+            return !cachePatterns(context.getEnvironment(), level -> level != Level.NONE)
+                    .isEmpty();
         }
     }
 
@@ -132,7 +139,7 @@ public class LockstepDatabaseAutoConfiguration {
         @Lazy(false)
         static InterceptionCheck lockstepInterceptionCheck(
                 ConfigurableListableBeanFactory beans, Environment environment, CacheAdvisorPostProcessor advisors) {
-            return new InterceptionCheck(beans, advisors, new CacheNames(cachePatterns(environment, any -> true)));
+            return new InterceptionCheck(beans, advisors, cacheNames(environment));
         }
 
         /** Reorders advisors, so that {@code @CacheEvict} and {@code @CachePut} run inside the method's transaction. */
@@ -150,7 +157,7 @@ public class LockstepDatabaseAutoConfiguration {
                     operations,
                     transactions,
                     attributes,
-                    new CacheNames(cachePatterns(environment, any -> true)),
+                    cacheNames(environment),
                     cachePatterns(environment, level -> level != Level.SOON_EQUAL));
         }
     }
@@ -180,7 +187,8 @@ public class LockstepDatabaseAutoConfiguration {
                     return;
                 }
                 Map.Entry<String, Named> first = properties.cache().entrySet().stream()
-                        .filter(one -> one.getValue().database() != null)
+                        .filter(one -> one.getValue().database() != null
+                                && one.getValue().database() != Level.NONE)
                         .findFirst()
                         .orElseThrow();
                 throw StartupFailures.of("lockstep.cache." + first.getKey()

@@ -44,7 +44,9 @@ public record LockstepDatabaseProperties(
          * A migration step. Reads work as without Lockstep, but changes also invalidate the entries of processes that already use
          * {@code NEVER_OLDER}.
          */
-        PREPARE
+        PREPARE,
+        /** No database cache, although a less specific pattern covers it. */
+        NONE
     }
 
     /**
@@ -136,7 +138,7 @@ public record LockstepDatabaseProperties(
 
         /** Whether the cache follows whatever its methods read. */
         public boolean followsAuto() {
-            return isAuto(follow) && database != Level.PREPARE;
+            return isAuto(follow) && database != Level.PREPARE && database != Level.NONE;
         }
 
         /** Without stale-if-error. */

@@ -3,6 +3,7 @@ package dev.lockstep.spring.internal;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -23,8 +24,16 @@ public final class CacheNames {
     /** The most specific first. */
     private final List<String> patterns;
 
+    private final Set<String> exclusions;
+
     public CacheNames(Collection<String> patterns) {
-        this.patterns = patterns.stream()
+        this(patterns, Set.of());
+    }
+
+    /** @param exclusions take the caches that they match out of less specific patterns */
+    public CacheNames(Collection<String> patterns, Set<String> exclusions) {
+        this.exclusions = exclusions;
+        this.patterns = Stream.concat(patterns.stream(), exclusions.stream())
                 .sorted(Comparator.comparing(CacheNames::hasWildcard)
                         .thenComparing(pattern -> -pattern.length())
                         .thenComparing(Comparator.naturalOrder()))
@@ -32,11 +41,18 @@ public final class CacheNames {
     }
 
     public List<String> patterns() {
-        return patterns;
+        return patterns.stream()
+                .filter(pattern -> !exclusions.contains(pattern))
+                .toList();
     }
 
     /** The most specific name or pattern that covers a cache; null if none does. {@code role:*} also covers {@code role}. */
     public @Nullable String match(String name, boolean ignoreOptions) {
+        String match = findMostSpecific(name, ignoreOptions);
+        return match == null || exclusions.contains(match) ? null : match;
+    }
+
+    private @Nullable String findMostSpecific(String name, boolean ignoreOptions) {
         if (patterns.contains(name)) {
             return name;
         }

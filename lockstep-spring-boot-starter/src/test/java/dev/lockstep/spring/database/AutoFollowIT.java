@@ -25,6 +25,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.cache.Cache;
+import org.springframework.cache.annotation.CachePut;
 import org.springframework.cache.annotation.Cacheable;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -52,16 +53,17 @@ class AutoFollowIT {
     }
 
     private ConfigurableApplicationContext start(String... more) {
+        return start(Labels.class, more);
+    }
+
+    private ConfigurableApplicationContext start(Class<?> bean, String... more) {
         Stream<String> common = Stream.of(
                 "spring.autoconfigure.exclude=" + Shop.JPA,
                 "lockstep.cache.prices.follow=auto",
                 "lockstep.database.create-tables=true",
                 "lockstep.follow.bound=10m");
         ConfigurableApplicationContext shop = Shop.start(
-                redis,
-                database,
-                Labels.class,
-                Stream.concat(common, Stream.of(more)).toArray(String[]::new));
+                redis, database, bean, Stream.concat(common, Stream.of(more)).toArray(String[]::new));
         await().atMost(PATIENCE).until(() -> health(shop).get("cache prices").contains("proven"));
         return shop;
     }
@@ -284,5 +286,32 @@ class AutoFollowIT {
         TestDatabase.runAt(database, "alter publication lockstep drop table product");
         start().close();
         assertThat(output).contains("follow=auto follows no table");
+    }
+
+    static class Codes {
+        @CachePut(cacheNames = "codes", key = "#user")
+        public String issue(String user) {
+            return "1234";
+        }
+
+        @Cacheable(cacheNames = "codes", unless = "#result == null")
+        public String of(String user) {
+            return null;
+        }
+    }
+
+    @Test
+    @ExtendWith(OutputCaptureExtension.class)
+    void aCacheThatIsAStoreCanBeTakenOutOfAPattern(CapturedOutput output) {
+        String all = "lockstep.cache.[*].follow=auto";
+        String remedy = "lockstep.cache.codes.database=none";
+        try (ConfigurableApplicationContext shop = start(Codes.class, all)) {
+            shop.getBean(Codes.class).issue("ann");
+            assertThat(output).contains("A @CachePut on the cache codes", remedy);
+        }
+        try (ConfigurableApplicationContext shop = start(Codes.class, all, remedy)) {
+            shop.getBean(Codes.class).issue("ann");
+            assertThat(shop.getBean(Codes.class).of("ann")).isEqualTo("1234");
+        }
     }
 }

@@ -51,7 +51,8 @@ final class LoadReads {
         if (reads.isEmpty() && problems.isEmpty()) {
             report(
                     "ran no query that Lockstep saw. Query the database on the calling thread, by the loader's connection,"
-                            + " JdbcTemplate, JPA or MyBatis");
+                            + " JdbcTemplate, JPA or MyBatis. If the values do not come from it, follow nothing, or set"
+                            + " lockstep.cache.NAME.database=none");
         }
     }
 

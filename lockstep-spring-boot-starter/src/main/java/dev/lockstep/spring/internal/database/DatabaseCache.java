@@ -3,6 +3,7 @@ package dev.lockstep.spring.internal.database;
 import dev.lockstep.readthrough.Lookup;
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.spring.internal.CacheDefinition;
+import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.ValueLoaders;
 import dev.lockstep.spring.internal.eviction.Evictor;
 import dev.lockstep.spring.internal.eviction.TransactionChanges;
@@ -27,6 +28,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.cache.Cache;
 import org.springframework.cache.support.SimpleValueWrapper;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
@@ -307,9 +309,26 @@ public final class DatabaseCache implements Cache {
                 ordinary.put(key, value);
             }
             completeLoad(call, resolved, value, false);
-        } else if (call != null
-                || !(tryPutNested(key, value) || new ManualPut(group, keyResolver.get(), this).tryFill(key, value))) {
+        } else if (call != null) {
+            warnIfUsedAsStore(call);
             evict(key);
+        } else if (!tryPutNested(key, value) && !new ManualPut(group, keyResolver.get(), this).tryFill(key, value)) {
+            evict(key);
+        }
+    }
+
+    /** A pattern may cover a cache that is the only store of its values. */
+    private void warnIfUsedAsStore(CachedCall call) {
+        if (CacheNames.hasWildcard(group.pattern)
+                && !call.hasRequestedConnection()
+                && !TransactionSynchronizationManager.isActualTransactionActive()
+                && group.shouldLog("store " + call.method())) {
+            log.warn(
+                    "A @CachePut on the cache {} has not used the database, and its value is not stored, since {} covers that cache. If"
+                            + " its values do not come from the database, set {}.database=none",
+                    name,
+                    group.propertyPrefix(),
+                    CacheNames.property("lockstep.cache", name));
         }
     }
 

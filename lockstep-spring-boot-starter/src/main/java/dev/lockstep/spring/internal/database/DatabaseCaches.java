@@ -76,6 +76,7 @@ public final class DatabaseCaches
     private final ExtendedManagers managers;
 
     private final Map<String, CacheGroup> groups = new LinkedHashMap<>();
+    private final Set<String> exclusions = new HashSet<>();
     private volatile Set<String> patternsWithoutAnnotation = Set.of();
     private volatile Set<String> patternsWithoutCacheable = Set.of();
 
@@ -90,7 +91,9 @@ public final class DatabaseCaches
         this.managers = managers;
         sources = new ValueSources(beans, properties.follow(), managers);
         properties.cache().forEach((pattern, settings) -> {
-            if (settings.database() != null) {
+            if (settings.database() == Level.NONE) {
+                exclusions.add(pattern);
+            } else if (settings.database() != null) {
                 groups.put(
                         pattern,
                         new CacheGroup(pattern, settings, managers, followedMethods(pattern, settings), this::open));
@@ -118,7 +121,7 @@ public final class DatabaseCaches
 
     @Override
     public CacheNames names() {
-        return new CacheNames(groups.keySet());
+        return new CacheNames(groups.keySet(), exclusions);
     }
 
     @Override
@@ -186,6 +189,8 @@ public final class DatabaseCaches
             } else if (settings.database() == Level.PREPARE
                     && !settings.follow().isEmpty()) {
                 ineffective.put(property + ".follow", "the cache is on prepare");
+            } else if (settings.database() == Level.NONE && !settings.follow().isEmpty()) {
+                ineffective.put(property + ".follow", property + ".database is none");
             }
             if (settings.staleIfError() != null
                     && settings.database() != null

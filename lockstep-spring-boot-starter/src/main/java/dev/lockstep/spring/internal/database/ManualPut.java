@@ -1,6 +1,7 @@
 package dev.lockstep.spring.internal.database;
 
 import dev.lockstep.readthrough.Lookup;
+import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.group.CacheGroup;
 import dev.lockstep.spring.internal.group.KeyResolver;
 import dev.lockstep.spring.internal.key.ResolvedKey;
@@ -23,9 +24,10 @@ record ManualPut(CacheGroup group, KeyResolver resolver, Cache cache) {
             if (group.shouldLog("put")) {
                 log.warn(
                         "Cache.put on the cache {} evicts the key instead of storing the value. If your code puts what it has loaded"
-                                + " after a miss, set {}.fill-on-put=true",
+                                + " after a miss, set {}.fill-on-put=true. If the values do not come from the database, set {}.database=none",
                         cache.getName(),
-                        group.propertyPrefix());
+                        group.propertyPrefix(),
+                        CacheNames.property("lockstep.cache", cache.getName()));
             }
             return false;
         }

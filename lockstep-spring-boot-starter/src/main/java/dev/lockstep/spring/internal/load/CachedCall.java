@@ -302,6 +302,10 @@ public final class CachedCall {
         return call != null && call.lackedConnection && !call.hadConnection;
     }
 
+    public boolean hasRequestedConnection() {
+        return hadConnection || lackedConnection;
+    }
+
     /** Whether transactions have ended within the current call, and none of them by a commit. */
     public static boolean sawOnlyRollbacks() {
         CachedCall call = CURRENT.get();
