@@ -111,7 +111,7 @@ final class RuleParser {
         }
         if (token == null) {
             throw new IllegalArgumentException("The rule to follow cannot be read at '" + text.substring(ruleStart)
-                    + "'. Expected auto alone, or table(column) or table(*), and commas between several. For other keys, write"
+                    + "'. Expected table(column) or table(*), and commas between several, or auto alone. For other keys, write"
                     + " table(column, column) or table('text' + column)");
         }
         return token;
