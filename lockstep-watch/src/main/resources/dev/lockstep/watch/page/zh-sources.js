@@ -131,8 +131,8 @@ it is a proxy that closes the connection at SELECT; use database 0
     它是一个遇到 SELECT 就断开连接的代理；请使用数据库 0
 its primary has not listed it for more than 10 s
     主节点已超过 10 秒没有列出它
-for 10 s it has led only to a primary that a failover had replaced
-    10 秒以来，它只通向一个已被故障转移替换的主节点
+its history does not continue that of the last primary, which has been gone for 10 s
+    它的复制历史并不延续上一个主节点的历史，而后者已消失 10 秒
 no connection
     没有连接
 the connection was cut

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param accepted the primary from now on
  * @param changeReason why another node was accepted, for the log; null if none was
- * @param revertsToReplacedPrimary whether a primary that a failover had replaced is accepted again
+ * @param revertsToReplacedPrimary whether a primary that has restarted, or that a failover had replaced, is accepted again
  */
 public record PrimaryDecision(
         AcceptedPrimary accepted, @Nullable String changeReason, boolean revertsToReplacedPrimary) {
@@ -323,7 +323,7 @@ public record PrimaryDecision(
 
     private static PrimaryDecision revertTo(
             NodeAddress replaced, long epoch, ShardObservations observations, long nowNanos) {
-        String reason = "for 10 s it has led only to a primary that a failover had replaced";
+        String reason = "its history does not continue that of the last primary, which has been gone for 10 s";
         return new PrimaryDecision(
                 accept(replaced, epoch, observations, nowNanos, reason).accepted(), reason, true);
     }

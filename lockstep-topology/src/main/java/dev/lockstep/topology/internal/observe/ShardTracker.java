@@ -290,7 +290,7 @@ final class ShardTracker {
             LOG.info("Shard {}: the primary is {}", name, after.primary());
         } else if (decision.revertsToReplacedPrimary()) {
             LOG.warn(
-                    "Shard {}: calls go to {} again, although {}. The writes since that failover are missing there",
+                    "Shard {}: calls go to {} again, although {}. It has restarted, or a failover had replaced it, so it may lack writes",
                     name,
                     after.primary(),
                     decision.changeReason());
