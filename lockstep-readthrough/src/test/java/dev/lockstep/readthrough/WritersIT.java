@@ -161,7 +161,7 @@ class WritersIT {
         if (database.kind == Dialect.POSTGRESQL) {
             prices.changing(transaction, 1);
             assertThat(pod.log.lines())
-                    .anyMatch(line -> line.contains("mistaken was called in a transaction that has written nothing"));
+                    .anyMatch(line -> line.contains("written nothing so far evicts from the cache mistaken"));
         }
     }
 

@@ -202,9 +202,9 @@ public final class Invalidator {
 
     private void warnOfNoWrite() {
         warnings.warnOnce(
-                "changing() of the cache {} was called in a transaction that has written nothing so far. If the rows"
-                        + " were committed before, readers may have got old values. Call it after the changes and before their commit,"
-                        + " on the same connection",
+                "A transaction that has written nothing so far evicts from the cache {}. That is harmless if no row has changed. If"
+                        + " the rows were committed before, readers may have got old values: evict, or call changing(), in the"
+                        + " transaction that changes them",
                 keyspace);
     }
 
