@@ -90,7 +90,7 @@ final class CacheFeatures implements AutoCloseable {
             String type = parts.factory().getClass().getSimpleName();
             throw new IllegalStateException("its " + type + " does not use Lockstep. "
                     + (type.startsWith("Redisson")
-                            ? "Set lockstep.replace-redisson-factory=true, if it is the only factory and not @Primary"
+                            ? "It needs lockstep.replace-redisson-factory=true. If that is on already, see what the block 'Lockstep configuration' says"
                             : "Give it a LettuceConnectionFactory that is a bean"));
         }
         FactoryState state = stateByFactory.computeIfAbsent(
