@@ -12,7 +12,7 @@ public final class ConditionalWrites {
     public static boolean isReadOnly(ProtocolKeyword type, EncodedRequest request) {
         return switch (CommandNames.of(type)) {
             case "GETEX" -> request.arguments().size() == 1;
-            case "BITFIELD" -> !hasOption(request, 1, "SET") && !hasOption(request, 1, "INCRBY");
+            case "BITFIELD" -> !request.hasOption(1, "SET") && !request.hasOption(1, "INCRBY");
             case "SORT", "GEORADIUS", "GEORADIUSBYMEMBER" ->
                 KeySpec.STORE.keyPositions(request.arguments()).isEmpty();
             default -> false;
@@ -25,8 +25,7 @@ public final class ConditionalWrites {
         return switch (CommandNames.of(type)) {
             case "SETNX", "MSETNX", "HSETNX", "RENAMENX" -> replyIsNilOrZero.getAsBoolean();
             case "MSETEX" -> replyIsNilOrZero.getAsBoolean() && hasMsetexOption(request, "NX");
-            case "SET" ->
-                replyIsNilOrZero.getAsBoolean() && hasOption(request, 2, "NX") && !hasOption(request, 2, "GET");
+            case "SET" -> replyIsNilOrZero.getAsBoolean() && request.hasOption(2, "NX") && !request.hasOption(2, "GET");
             default -> false;
         };
     }
@@ -39,13 +38,7 @@ public final class ConditionalWrites {
 
     private static boolean hasMsetexOption(EncodedRequest request, String option) {
         // The options follow numkeys and the key-value pairs.
-        return hasOption(
-                request,
-                1 + 2 * KeySpec.COUNTED_PAIRS.keyPositions(request.arguments()).size(),
-                option);
-    }
-
-    private static boolean hasOption(EncodedRequest request, int firstIndex, String option) {
-        return request.argumentStrings().stream().skip(firstIndex).anyMatch(option::equalsIgnoreCase);
+        return request.hasOption(
+                1 + 2 * KeySpec.COUNTED_PAIRS.keyPositions(request.arguments()).size(), option);
     }
 }

@@ -158,6 +158,21 @@ public final class EncodedRequest {
         }
     }
 
+    /** Whether an argument from this index on is the option, in any case. Runs for each reply to SET, so it decodes no values. */
+    boolean hasOption(int firstIndex, String option) {
+        for (int index = 0, headerOffset = offsetAfterName(); headerOffset < length; index++) {
+            int start = nextLine(headerOffset);
+            int count = parseNumber(headerOffset + 1);
+            if (index >= firstIndex
+                    && count == option.length()
+                    && option.equalsIgnoreCase(new String(bytes, start, count, StandardCharsets.ISO_8859_1))) {
+                return true;
+            }
+            headerOffset = start + count + 2;
+        }
+        return false;
+    }
+
     /** The arguments as text, with one character for each byte. Too slow for the hot path. */
     public List<String> argumentStrings() {
         List<String> texts = new ArrayList<>();
