@@ -59,7 +59,7 @@ final class ParentGenerations {
         // have. Without a gate state the slot counts as closed, which means that Redis is bypassed.
         GateState state = gate.currentState();
         SlotEpoch epoch = (state == null ? GateState.INITIAL : state).epochAt(generationKey.slot());
-        EntryReply cached = recentGenerations.get(generationKey.key());
+        EntryReply cached = parent.isPerRow() ? null : recentGenerations.get(generationKey.key());
         String generation = cached == null ? null : validGeneration(cached, epoch, policy);
         if (generation != null || epoch.isClosed() || unresponsiveShards.shouldSkip(generationKey)) {
             return CompletableFuture.completedFuture(generation);
