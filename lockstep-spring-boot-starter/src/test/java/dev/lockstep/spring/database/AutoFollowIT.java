@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.readthrough.TestDatabase;
 import dev.lockstep.spring.internal.report.LockstepHealth;
 import java.io.IOException;
@@ -21,9 +22,6 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.cache.Cache;
 import org.springframework.cache.annotation.CachePut;
 import org.springframework.cache.annotation.Cacheable;
@@ -276,16 +274,18 @@ class AutoFollowIT {
     }
 
     @Test
-    @ExtendWith(OutputCaptureExtension.class)
-    void theStartWarnsOfTablesThatAreNotPublished(CapturedOutput output) {
+    void theStartWarnsOfTablesThatAreNotPublished() {
         assumeFalse(Shop.ON_MYSQL, "MySQL has no publication");
-        TestDatabase.runAt(database, "alter publication lockstep drop table currency");
-        start("lockstep.follow.tables=*").close();
-        assertThat(output).contains("follow=auto cannot follow all of", "add table only public.currency;");
+        try (LogLines log = new LogLines("dev.lockstep.readthrough")) {
+            TestDatabase.runAt(database, "alter publication lockstep drop table currency");
+            start("lockstep.follow.tables=*").close();
+            assertThat(String.join("\n", log.lines()))
+                    .contains("follow=auto cannot follow all of", "add table only public.currency;");
 
-        TestDatabase.runAt(database, "alter publication lockstep drop table product");
-        start().close();
-        assertThat(output).contains("follow=auto follows no table");
+            TestDatabase.runAt(database, "alter publication lockstep drop table product");
+            start().close();
+            assertThat(String.join("\n", log.lines())).contains("follow=auto follows no table");
+        }
     }
 
     static class Codes {
@@ -301,13 +301,13 @@ class AutoFollowIT {
     }
 
     @Test
-    @ExtendWith(OutputCaptureExtension.class)
-    void aCacheThatIsAStoreCanBeTakenOutOfAPattern(CapturedOutput output) {
+    void aCacheThatIsAStoreCanBeTakenOutOfAPattern() {
         String all = "lockstep.cache.[*].follow=auto";
         String remedy = "lockstep.cache.codes.database=none";
-        try (ConfigurableApplicationContext shop = start(Codes.class, all)) {
+        try (ConfigurableApplicationContext shop = start(Codes.class, all);
+                LogLines log = new LogLines("dev.lockstep.spring")) {
             shop.getBean(Codes.class).issue("ann");
-            assertThat(output).contains("A @CachePut on the cache codes", remedy);
+            assertThat(String.join("\n", log.lines())).contains("A @CachePut on the cache codes", remedy);
         }
         try (ConfigurableApplicationContext shop = start(Codes.class, all, remedy)) {
             shop.getBean(Codes.class).issue("ann");

@@ -56,6 +56,13 @@ class SqlScannerTest {
             select * from a offset, b where id = 1 -> a(id=1) b(id=1)
             select * from ((select * from a) t join b on b.x = 1) -> a b(x=1)
             select * from a where id = 1 = false -> a
+            select * from a where id > (1) and x + y = 1 and 1 = 1 -> a
+            select value, today from a -> a
+            select * from (select 1) as t (x), (select 1) u (y), a -> a
+            select * from a t, (select 1 from b) u -> a b
+            select * from a left join b on b.x = 1, c -> a b(x=1) c
+            select * from a join b on b.x = 1 cross join c -> a b(x=1) c
+            select * from a window join b on b.x = 1 -> a b(x=1)
             select * from a where (x, y) in ((select 1, 2)) and (select x, y from b) in ((1, 2)) -> a b
             select * from a where (select x, y, z) in ((1, 2, 3)) -> a
             select * from a where id = 1 union values (1) -> a(id=1)
@@ -86,6 +93,7 @@ class SqlScannerTest {
         assertThat(readsOf(
                         "select * from `A` force index (k) # ?\n where `Id` = ? and x = \"y\" and z = 'a\\\\b'", true))
                 .isEqualTo("a(id=?1)");
+        assertThat(readsOf("select 'a\\\\' from only", true)).isEqualTo("only");
         assertThat(readsOf("select 1--1 from a", true)).isEqualTo("a");
         assertThat(readsOf("select 1 -- x\r from a", false)).isEqualTo("a");
         assertThat(readsOf("select 1 -- x\r from a\n from b", true)).isEqualTo("b");
@@ -116,6 +124,8 @@ class SqlScannerTest {
             both -> select * from (a where id = 1) -> unknown form of FROM
             both -> select * from a t group, b -> unknown form of FROM
             both -> select (select 1) f(2) -> calls f()
+            both -> select (1) f(x) -> calls f()
+            both -> select * from s.* -> unknown form of FROM
             both -> select 1 from a; select 1 from b -> several statements
             both -> {call p()} -> symbol {
             both -> select 1from a -> begins with a digit
@@ -149,7 +159,7 @@ class SqlScannerTest {
             select * from a left join b on b.id = a.parent where a.id = ? -> none
             select * from b left join a on b.a_id = a.id and a.id = ? -> none
             select * from b where id = ?::uuid and x = uuid_to_bin(?, 1) and y = lower(z) -> (id=)(x=)
-            select * from b where id = unhex(replace(?, '-', '')) and x = '1'::int and y = abs(abs(z)) -> (id=)(x=)
+            select * from b where id = unhex(replace(?, '-', '')) and x = '1'::int and y = abs(abs(z)) and z = y::int and w = 1 + - y -> (id=)(x=)
             """)
     void passesFiltersAlongJoinsAndThroughConversions(String sql, String expected) {
         assertThat(SqlScanner.scan(sql, false).reads().stream()
