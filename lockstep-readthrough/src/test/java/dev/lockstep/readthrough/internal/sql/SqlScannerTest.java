@@ -56,7 +56,7 @@ class SqlScannerTest {
             select * from a offset, b where id = 1 -> a(id=1) b(id=1)
             select * from ((select * from a) t join b on b.x = 1) -> a b(x=1)
             select * from a where id = 1 = false -> a
-            select * from a where id > (1) and x + y = 1 and 1 = 1 -> a
+            select * from a where id > (1) and a + y = 1 and 1 = 1 -> a
             select value, today from a -> a
             select * from (select 1) as t (x), (select 1) u (y), a -> a
             select * from a t, (select 1 from b) u -> a b
