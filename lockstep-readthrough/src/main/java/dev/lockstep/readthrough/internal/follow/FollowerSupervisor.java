@@ -9,6 +9,7 @@ import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.log.ChangeLog;
 import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
 import dev.lockstep.readthrough.internal.log.FollowedSchema;
+import dev.lockstep.readthrough.internal.log.SettingNames;
 import dev.lockstep.readthrough.internal.log.TableDiscovery;
 import dev.lockstep.readthrough.internal.protocol.StaleIfError;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
@@ -135,7 +136,7 @@ public final class FollowerSupervisor {
     /** Checks that the change log is readable, that it belongs to the cache's database, and that Redis permits a follower's commands. */
     private void checkSetUp(FollowedCache cache) throws SQLException {
         String errorPrefix = "The cache " + cache.name() + " cannot follow the database's log"
-                + (cache.isAuto() && !cache.rules.isEmpty() ? " for " + TableDiscovery.SETTING : "") + ". ";
+                + (cache.isAuto() && !cache.rules.isEmpty() ? " for " + SettingNames.TABLES : "") + ". ";
         try (ChangeLog probeLog = dependencies.logs().newLog(Map.of(cache.name(), cache.rules), null)) {
             ChangeLog.CheckResult checked =
                     probeLog.check(warning -> log.warn("The cache {} may get few hits: {}", cache.name(), warning));
@@ -184,10 +185,12 @@ public final class FollowerSupervisor {
         if (error != null) {
             log.warn(
                     "follow=auto cannot follow all of {}. Values that read the others live at most the bound. {}",
-                    TableDiscovery.SETTING,
+                    SettingNames.TABLES,
                     error);
         } else if (schema.relations().stream().allMatch(relation -> relation.table() == null)) {
-            log.warn("follow=auto follows no table, so all values live at most the bound. {}", TableDiscovery.ADVICE);
+            log.warn(
+                    "follow=auto follows no table, so all values live at most the bound. {}",
+                    SettingNames.TABLES_ADVICE);
         }
     }
 

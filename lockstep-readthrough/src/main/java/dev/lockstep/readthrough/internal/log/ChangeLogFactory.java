@@ -29,8 +29,6 @@ public record ChangeLogFactory(
         LongSupplier nanoClock,
         DoubleSupplier random) {
 
-    static final String URL_SETTING_HINT = "see lockstep.follow.url, or CachedDatabase.followAs";
-
     static final String LOGIN_HINT =
             "Check its user and password: lockstep.follow.username and .password, or CachedDatabase.followAs";
 
@@ -90,7 +88,7 @@ public record ChangeLogFactory(
         if (row.isTrue(2)) {
             throw new SQLException(
                     "The follower's connection leads to a replica, or to a former primary. Expected the primary: "
-                            + URL_SETTING_HINT);
+                            + SettingNames.URL_HINT);
         }
         return new ChangeLog.GateReply(row.text(0), row.text(1));
     }

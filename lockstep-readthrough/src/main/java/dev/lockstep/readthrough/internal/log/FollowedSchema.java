@@ -122,7 +122,7 @@ public final class FollowedSchema {
                 null,
                 null,
                 "is not followed. "
-                        + remediesByName.getOrDefault(read.table(), "Add " + name + " to " + TableDiscovery.SETTING));
+                        + remediesByName.getOrDefault(read.table(), "Add " + name + " to " + SettingNames.TABLES));
     }
 
     private List<Relation> named(String name) {

@@ -153,7 +153,7 @@ public final class MysqlTlsSettings {
                 Map.of());
         if (ofPool.mode().isAtLeast(Mode.REQUIRED) && !ofFollower.mode().isAtLeast(ofPool.mode())) {
             return "The follower's URL has the TLS mode " + ofFollower.mode() + ", and the DataSource has "
-                    + ofPool.mode() + ". Add its TLS settings to that URL: " + ChangeLogFactory.URL_SETTING_HINT;
+                    + ofPool.mode() + ". Add its TLS settings to that URL: " + SettingNames.URL_HINT;
         }
         return Stream.of("socketFactory", "tlsSocketType")
                 .filter(plugin -> ofFollower.get(plugin) != null)

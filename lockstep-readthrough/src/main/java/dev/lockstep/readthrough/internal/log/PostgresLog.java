@@ -224,7 +224,7 @@ final class PostgresLog implements ChangeLog {
             }
             throw new SQLException(
                     "The follower's connection takes no replication commands. Expected an address without a pooler: "
-                            + ChangeLogFactory.URL_SETTING_HINT,
+                            + SettingNames.URL_HINT,
                     e);
         }
     }

@@ -73,7 +73,7 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
         } else if (!TOO_MANY_CONNECTIONS.equals(failure.getSQLState())) { // as when many pods start at once
             problems.add(SetUpProblems.describe(failure)
                     + ". Expected an address that takes connections for replication, without a pooler: "
-                    + ChangeLogFactory.URL_SETTING_HINT);
+                    + SettingNames.URL_HINT);
         }
     }
 
@@ -105,7 +105,7 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
         if (Hosting.ofPostgres(queries).isAmazon()) {
             problems.add(SetUpProblems.describe(refusal)
                     + ". Amazon RDS says so if rds.force_ssl is on, and the connection has no TLS. Add sslmode=require: "
-                    + ChangeLogFactory.URL_SETTING_HINT);
+                    + SettingNames.URL_HINT);
             return;
         }
         Row own = queries.queryOne("select ssl from pg_stat_ssl where pid = pg_backend_pid()");

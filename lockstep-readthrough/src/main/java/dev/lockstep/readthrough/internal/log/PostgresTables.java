@@ -76,7 +76,8 @@ record PostgresTables(
                     new RuleResolver(catalog, tables, schemas, cache.getKey(), publicationState, fingerprint);
             publicationState.report(resolver.result.problems);
             if (cache.getValue().isEmpty() && publicationState == PostgresPublication.MISSING) {
-                resolver.result.problems.add("follow=auto follows only published tables. " + TableDiscovery.ADVICE);
+                resolver.result.problems.add(
+                        "follow=auto follows only published tables. " + SettingNames.TABLES_ADVICE);
             }
             for (Rule rule : cache.getValue()) {
                 resolver.resolve(rule);

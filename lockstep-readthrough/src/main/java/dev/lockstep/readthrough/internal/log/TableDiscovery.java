@@ -25,11 +25,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TableDiscovery {
 
-    public static final String SETTING = "lockstep.follow.tables or CachedDatabase.followTables";
-
-    public static final String ADVICE =
-            "Name your tables, or * for all, in " + SETTING + ", and the start prints the SQL that they need";
-
     /** Keeps channels apart from the names of caches. */
     private static final String CHANNEL_PREFIX = "\0";
 
@@ -159,7 +154,7 @@ public final class TableDiscovery {
     }
 
     private String remedyFor(Entry table) {
-        String listIt = "Add " + table.schema() + "." + table.name() + " to " + SETTING;
+        String listIt = "Add " + table.schema() + "." + table.name() + " to " + SettingNames.TABLES;
         if (table.isView()) {
             return "Follow a table of the view's schema " + table.schema();
         }
@@ -168,7 +163,7 @@ public final class TableDiscovery {
         }
         if (!table.isSafeToPublish() && !table.takesFullIdentity()) {
             return selection.isEmpty()
-                    ? ADVICE
+                    ? SettingNames.TABLES_ADVICE
                     : listIt + ", and the next start prints the SQL that publishes it safely";
         }
         return (selection.isEmpty() ? "Run: " : listIt + ", and run: ")
@@ -198,7 +193,7 @@ public final class TableDiscovery {
                     other,
                     "is not followed. "
                             + (isMysql
-                                    ? "Add " + other.schema() + "." + other.name() + " to " + SETTING
+                                    ? "Add " + other.schema() + "." + other.name() + " to " + SettingNames.TABLES
                                     : remedyFor(other))));
         }
         return new FollowedSchema(server, isMysql, relations, current.functions, remediesByName);

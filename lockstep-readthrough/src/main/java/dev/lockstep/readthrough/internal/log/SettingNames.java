@@ -1,0 +1,12 @@
+package dev.lockstep.readthrough.internal.log;
+
+/** How messages name the follower's settings, with and without Spring. */
+public final class SettingNames {
+
+    public static final String TABLES = "lockstep.follow.tables or CachedDatabase.followTables";
+    public static final String TABLES_ADVICE =
+            "Name your tables, or * for all, in " + TABLES + ", and the start prints the SQL that they need";
+    public static final String URL_HINT = "see lockstep.follow.url, or CachedDatabase.followAs";
+
+    private SettingNames() {}
+}
