@@ -22,6 +22,8 @@ public final class CacheNames {
     private static final Pattern OPTIONAL_SEGMENT = Pattern.compile("^\\*:+|:+\\*$");
 
     /** The most specific first. */
+    private final List<String> patternsAndExclusions;
+
     private final List<String> patterns;
 
     private final Set<String> exclusions;
@@ -33,17 +35,18 @@ public final class CacheNames {
     /** @param exclusions take the caches that they match out of less specific patterns */
     public CacheNames(Collection<String> patterns, Set<String> exclusions) {
         this.exclusions = exclusions;
-        this.patterns = Stream.concat(patterns.stream(), exclusions.stream())
+        patternsAndExclusions = Stream.concat(patterns.stream(), exclusions.stream())
                 .sorted(Comparator.comparing(CacheNames::hasWildcard)
                         .thenComparing(pattern -> -pattern.length())
                         .thenComparing(Comparator.naturalOrder()))
                 .toList();
+        this.patterns = patternsAndExclusions.stream()
+                .filter(pattern -> !exclusions.contains(pattern))
+                .toList();
     }
 
     public List<String> patterns() {
-        return patterns.stream()
-                .filter(pattern -> !exclusions.contains(pattern))
-                .toList();
+        return patterns;
     }
 
     /** The most specific name or pattern that covers a cache; null if none does. {@code role:*} also covers {@code role}. */
@@ -53,11 +56,11 @@ public final class CacheNames {
     }
 
     private @Nullable String findMostSpecific(String name, boolean ignoreOptions) {
-        if (patterns.contains(name)) {
+        if (patternsAndExclusions.contains(name)) {
             return name;
         }
         String subject = ignoreOptions ? withoutOptions(name) : name;
-        for (String pattern : patterns) {
+        for (String pattern : patternsAndExclusions) {
             String glob = ignoreOptions ? withoutOptions(pattern) : pattern;
             if (PatternMatchUtils.simpleMatch(glob, subject)
                     || PatternMatchUtils.simpleMatch(

@@ -2,12 +2,12 @@ package dev.lockstep.readthrough.internal.follow;
 
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.jdbc.Dialect;
-import dev.lockstep.readthrough.internal.log.Application;
 import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
 import dev.lockstep.readthrough.internal.log.GateSql;
 import dev.lockstep.readthrough.internal.log.Login;
 import dev.lockstep.readthrough.internal.log.MysqlTlsSettings;
 import dev.lockstep.readthrough.internal.log.Rule;
+import dev.lockstep.readthrough.internal.log.SetUpContext;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;
 import dev.lockstep.readthrough.internal.support.Warnings;
 import java.sql.Connection;
@@ -106,7 +106,7 @@ public final class ChangeLogSettings {
                     dialect.isMysql(),
                     logins,
                     ChangeLogFactory.schemasOf(connection, dialect.isMysql()),
-                    new Application(dataSource, ofPool.toString(), refusedRules),
+                    new SetUpContext(dataSource, ofPool.toString(), refusedRules),
                     new GateSql(
                             schema,
                             dialect.qualifiedTable(schema, "lockstep_gate"),

@@ -163,11 +163,7 @@ public final class FollowerSupervisor {
             boolean isAuthFailure = String.valueOf(e.getSQLState()).startsWith("28");
             throw new DatabaseException(
                     DatabaseException.Reason.OTHER,
-                    errorPrefix
-                            + e.getMessage()
-                            + (isAuthFailure
-                                    ? ". Check its user and password: lockstep.follow.username and .password, or CachedDatabase.followAs"
-                                    : ""),
+                    errorPrefix + e.getMessage() + (isAuthFailure ? ". " + SettingNames.LOGIN_HINT : ""),
                     e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -46,7 +46,7 @@ final class LoadReads {
 
     LoadReads(StatementLog statements, TableTokens tokens) {
         this.tokens = tokens;
-        Optional.ofNullable(statements.gap()).ifPresent(this::report);
+        Optional.ofNullable(statements.incompleteReason()).ifPresent(this::report);
         statements.executions().forEach(execution -> add(execution, "ran a statement that "));
         if (reads.isEmpty() && problems.isEmpty()) {
             report(

@@ -3,7 +3,7 @@ package dev.lockstep.readthrough.internal.follow;
 import dev.lockstep.readthrough.FollowRule;
 import dev.lockstep.readthrough.internal.follow.FollowerTokens.Entry;
 import dev.lockstep.readthrough.internal.follow.FollowerTokens.KeyRule;
-import dev.lockstep.readthrough.internal.log.RowNamer.Agreement;
+import dev.lockstep.readthrough.internal.log.RowNamer.KeyMatch;
 import dev.lockstep.readthrough.internal.redis.Keyspace;
 import dev.lockstep.readthrough.internal.redis.LoadVerifier;
 import dev.lockstep.readthrough.internal.redis.ParentToken;
@@ -168,8 +168,9 @@ final class RulePlanner implements Planner {
 
         @Override
         public @Nullable Keyspace verify(StatementLog statements, Predicate<ParentToken> isFetched) {
-            boolean isComplete =
-                    checkTables(statements.executions()) && statements.gap() == null && !statements.isOfBatch();
+            boolean isComplete = checkTables(statements.executions())
+                    && statements.incompleteReason() == null
+                    && !statements.isOfBatch();
             // A batch reads the rows of its other keys too.
             List<Execution> executions = statements.isOfBatch() ? List.of() : statements.executions();
             Set<Integer> presumed = new HashSet<>();
@@ -181,7 +182,7 @@ final class RulePlanner implements Planner {
                         .filter(rule -> FollowerTokens.applies(rule, presumedRules))
                         .toList();
                 List<KeyRule> chosen = assumed;
-                if (!assumed.isEmpty() && agreementOf(assumed, table.get(0), executions) == Agreement.CONTRADICTS) {
+                if (!assumed.isEmpty() && matchOf(assumed, table.get(0), executions) == KeyMatch.CONTRADICTS) {
                     chosen = List.of();
                     isContradicted = true;
                     warn(
@@ -189,9 +190,7 @@ final class RulePlanner implements Planner {
                             "reads other rows than " + assumed.get(0).text()
                                     + " names, so any change of that table evicts its values. Use follow=auto, or filter by the rule's columns");
                 }
-                if (chosen.isEmpty()
-                        && isComplete
-                        && agreementOf(fitting, table.get(0), executions) == Agreement.CONFIRMS) {
+                if (chosen.isEmpty() && isComplete && matchOf(fitting, table.get(0), executions) == KeyMatch.CONFIRMS) {
                     chosen = fitting;
                 }
                 assumed.forEach(rule -> presumed.add(rule.index()));
@@ -234,8 +233,8 @@ final class RulePlanner implements Planner {
         }
 
         /** How far each read of a table agrees with one of these rules; unknown if there is no read. */
-        private Agreement agreementOf(List<KeyRule> rules, KeyRule ofTable, List<Execution> executions) {
-            List<Agreement> byRead = new ArrayList<>();
+        private KeyMatch matchOf(List<KeyRule> rules, KeyRule ofTable, List<Execution> executions) {
+            List<KeyMatch> byRead = new ArrayList<>();
             for (Execution execution : executions) {
                 for (Query.TableRead read : execution.query().reads()) {
                     if (ofTable.rule().namesTable(read.table())) {
@@ -244,11 +243,11 @@ final class RulePlanner implements Planner {
                                         .compare(
                                                 entry.columnValues(), column -> comparisonsOf(column, read, execution)))
                                 .max(Comparator.naturalOrder())
-                                .orElse(Agreement.CONTRADICTS));
+                                .orElse(KeyMatch.CONTRADICTS));
                     }
                 }
             }
-            return byRead.stream().min(Comparator.naturalOrder()).orElse(Agreement.UNKNOWN);
+            return byRead.stream().min(Comparator.naturalOrder()).orElse(KeyMatch.UNKNOWN);
         }
 
         private static List<List<Object>> comparisonsOf(String column, Query.TableRead read, Execution execution) {

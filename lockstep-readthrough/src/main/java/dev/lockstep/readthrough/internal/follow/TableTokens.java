@@ -13,7 +13,6 @@ import dev.lockstep.readthrough.internal.redis.ParentToken;
 import dev.lockstep.readthrough.internal.redis.ParentToken.Kind;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.EnumMap;
 import java.util.HashMap;
@@ -36,6 +35,8 @@ final class TableTokens implements Tokens {
     private final String keyPrefix;
     private final ParentToken proof;
     private final RedisKey statusKey;
+    private final ParentToken unproven;
+    private final ParentToken anyTable;
 
     /** By {@link Dependency}, and for columns. Row tokens are not kept. */
     private final Map<String, ParentToken> tokensByName = new HashMap<>();
@@ -53,8 +54,10 @@ final class TableTokens implements Tokens {
         statusKey = RedisKey.of(keyPrefix + "~status:" + configDigest);
         GenerationPolicy bounded = root.generationPolicy();
         proof = token("~proof:" + Digest.of(configDigest + schema.digest()), bounded, Kind.CACHE);
-        tokensByName.put(Dependency.BOUND, token("~unproven:" + configDigest, bounded, Kind.TABLE));
-        tokensByName.put(Dependency.ANY_TABLE, token("~any:" + configDigest, bounded, Kind.TABLE));
+        unproven = token("~unproven:" + configDigest, bounded, Kind.TABLE);
+        anyTable = token("~any:" + configDigest, bounded, Kind.TABLE);
+        tokensByName.put(Dependency.BOUND, unproven);
+        tokensByName.put(Dependency.ANY_TABLE, anyTable);
         for (Relation relation : schema.relations()) {
             FollowedSchema.Table table = relation.table();
             if (table != null) {
@@ -121,11 +124,7 @@ final class TableTokens implements Tokens {
 
     /** The tokens that cover any load. */
     List<ParentToken> fallbackTokens() {
-        return tokensByName(Dependency.BOUND, Dependency.ANY_TABLE);
-    }
-
-    private List<ParentToken> tokensByName(String... names) {
-        return Arrays.stream(names).map(tokensByName::get).toList();
+        return List.of(unproven, anyTable);
     }
 
     @Override
@@ -135,9 +134,7 @@ final class TableTokens implements Tokens {
 
     @Override
     public List<RedisKey> expiringKeys() {
-        List<RedisKey> keys = new ArrayList<>(proofKeys());
-        fallbackTokens().forEach(token -> keys.add(token.key()));
-        return keys;
+        return List.of(proof.key(), unproven.key(), anyTable.key());
     }
 
     @Override
@@ -168,7 +165,7 @@ final class TableTokens implements Tokens {
             }
         });
         if (!keys.isEmpty()) {
-            keys.add(tokensByName(Dependency.ANY_TABLE).get(0).key());
+            keys.add(anyTable.key());
         }
         // Each change of a row clears the channel of its table.
         detailsByCause.remove(ClearCause.TABLE);

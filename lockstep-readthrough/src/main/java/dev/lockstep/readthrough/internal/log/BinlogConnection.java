@@ -52,7 +52,7 @@ final class BinlogConnection {
      * @param replicaServerId must be unique, since the server disconnects another reader with the same ID
      * @param buffer passes later failures of the stream to the consuming thread
      * @param resources receives the socket, so that closing it ends the stream
-     * @throws SQLInvalidAuthorizationSpecException if TLS or the login fails, which no privilege mends
+     * @throws SQLInvalidAuthorizationSpecException if the TLS handshake or the login fails. Granting a privilege would not help
      */
     void open(long replicaServerId, BinlogEventHandler events, ChangeBuffer buffer, LogResources resources)
             throws SQLException, InterruptedException {

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * Creates readers of one database's change log (WAL or binlog), and holds what they share.
  *
  * @param schemas the application's search path for unqualified table names
- * @param application serves only the check of the set-up
+ * @param setUpContext serves only the check of the set-up
  * @param gateSql how to query the gate, the cache's state row in {@code lockstep_gate}
  * @param maxSlotWalBytes how much WAL a PostgreSQL replication slot may retain
  * @param nanoClock monotonic nanoseconds
@@ -23,14 +23,11 @@ public record ChangeLogFactory(
         boolean isMysql,
         Supplier<Login> logins,
         List<String> schemas,
-        Application application,
+        SetUpContext setUpContext,
         GateSql gateSql,
         LongSupplier maxSlotWalBytes,
         LongSupplier nanoClock,
         DoubleSupplier random) {
-
-    static final String LOGIN_HINT =
-            "Check its user and password: lockstep.follow.username and .password, or CachedDatabase.followAs";
 
     static final String GATE_ACCESS_PREFIX = "The follower cannot use the table ";
 

@@ -39,8 +39,8 @@ final class LogResources implements AutoCloseable {
     }
 
     /** Takes a connection in autocommit from the application's pool. The caller must not change its session. */
-    Connection borrow(Application application) throws SQLException {
-        Connection connection = application.dataSource().getConnection();
+    Connection borrow(SetUpContext setUpContext) throws SQLException {
+        Connection connection = setUpContext.dataSource().getConnection();
         add(connection);
         if (!connection.getAutoCommit()) {
             connection.setAutoCommit(true);

@@ -96,7 +96,7 @@ final class MysqlLog implements ChangeLog {
         if (!checkBinlog(access == Access.OWN_LOGIN ? login : null, problems) && access != Access.OTHER_ACCOUNT) {
             setUp(problems).checkReplicationGrant(connection());
         }
-        problems.reportIfFatal(factory.application());
+        problems.reportIfFatal(factory.setUpContext());
         problems.warnings().forEach(warnings);
         Map.of(
                         "log_bin_compress", "ON",
@@ -130,9 +130,9 @@ final class MysqlLog implements ChangeLog {
             connect(login, problems);
             return Access.OWN_LOGIN;
         } catch (SQLInvalidAuthorizationSpecException refusal) {
-            problems.add(SetUpProblems.describe(refusal) + ". " + ChangeLogFactory.LOGIN_HINT);
+            problems.add(SetUpProblems.describe(refusal) + ". " + SettingNames.LOGIN_HINT);
         }
-        connection = resources.borrow(factory.application());
+        connection = resources.borrow(factory.setUpContext());
         readServer(problems);
         String user = MysqlTables.Table.quote(login.userName());
         if (account.startsWith(user + "@")) {

@@ -7,7 +7,8 @@ import java.util.Map;
 import java.util.regex.Pattern;
 
 /**
- * Checks the settings of a MySQL or MariaDB server and the follower's account, and reports what mends them on that kind of hosting.
+ * Checks the settings of a MySQL or MariaDB server and the follower's account, and tells the administrator what to change. The steps
+ * differ on Amazon RDS.
  *
  * @param variables the server's global variables
  * @param account the follower's, quoted for GRANT
@@ -98,7 +99,7 @@ record MysqlSetUp(Map<String, String> variables, String account, ChangeLogFactor
                     Row.queryAll(ofFollower, "select table_schema, table_name from information_schema.tables").stream()
                             .map(row -> new MysqlTables.Table(row.text(0), row.text(1)))
                             .toList();
-            grantTables(resources.borrow(factory.application()), rulesByCache, visible);
+            grantTables(resources.borrow(factory.setUpContext()), rulesByCache, visible);
         } catch (SQLException e) {
             // The report has the tables that the rules name.
         }

@@ -104,14 +104,14 @@ final class PostgresLog implements ChangeLog {
                         queries(),
                         factory.schemas(),
                         rulesByCache,
-                        factory.application().refusedRules(),
+                        factory.setUpContext().refusedRules(),
                         problems)
                 .rules();
         if (problems.preventsStart()) {
-            rulesByCache.values().forEach(factory.application().refusedRules()::addAll);
+            rulesByCache.values().forEach(factory.setUpContext().refusedRules()::addAll);
             new PostgresSetUp(queries(), factory, problems).addOwnerNote();
         }
-        problems.reportIfFatal(factory.application());
+        problems.reportIfFatal(factory.setUpContext());
         problems.warnings().forEach(warnings);
         return new CheckResult(
                 resolved,
@@ -124,7 +124,7 @@ final class PostgresLog implements ChangeLog {
         try {
             connect(login, problems);
         } catch (SQLInvalidAuthorizationSpecException refusal) {
-            use(resources.borrow(factory.application()), problems);
+            use(resources.borrow(factory.setUpContext()), problems);
             new PostgresSetUp(queries(), factory, problems).addRefusedLogin(login, refusal);
             return;
         }

@@ -5,8 +5,8 @@ import java.sql.SQLException;
 import java.util.List;
 
 /**
- * The state of the publication {@code lockstep}, and the SQL that mends it. PostgreSQL refuses updates and deletes of a table without a
- * replica identity as soon as a publication includes those for it, so no statement may bring that about.
+ * The state of the publication {@code lockstep}, and the SQL that fixes it. PostgreSQL refuses updates and deletes of a published table
+ * without a replica identity, so that SQL must never publish such a table.
  */
 enum PostgresPublication {
     VALID,

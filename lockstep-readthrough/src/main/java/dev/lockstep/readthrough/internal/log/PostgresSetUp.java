@@ -4,7 +4,10 @@ import java.sql.SQLException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Checks the settings of a PostgreSQL server and the follower's role, and reports what mends them on that kind of hosting. */
+/**
+ * Checks the settings of a PostgreSQL server and the follower's role, and tells the administrator what to change. The steps differ on
+ * Amazon RDS.
+ */
 record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpProblems problems) {
 
     private static final String TOO_MANY_CONNECTIONS = "53300";
@@ -84,7 +87,7 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
         if (String.valueOf(refusal.getMessage()).contains("pg_hba.conf")) {
             addHostRule(role, refusal);
         } else {
-            problems.add(SetUpProblems.describe(refusal) + ". " + ChangeLogFactory.LOGIN_HINT);
+            problems.add(SetUpProblems.describe(refusal) + ". " + SettingNames.LOGIN_HINT);
         }
         if (!role.isTrue(1)) {
             problems.add(
@@ -122,9 +125,7 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
 
     /** Amazon's master user is no superuser. */
     void addOwnerNote() throws SQLException {
-        if (problems.preventsStart()
-                && problems.publishesTables()
-                && Hosting.ofPostgres(queries).isAmazon()) {
+        if (problems.publishesTables() && Hosting.ofPostgres(queries).isAmazon()) {
             problems.add(
                     "On Amazon RDS, run the SQL as the master user. It must own the tables, or be a member of their owner");
         }

@@ -103,7 +103,7 @@ public final class RowNamer {
     }
 
     /** How far a query confirms that it finds only the rows that a key names. In ascending order. */
-    public enum Agreement {
+    public enum KeyMatch {
         CONTRADICTS,
         /** It compares the right columns, but with values that Lockstep cannot read. */
         UNKNOWN,
@@ -115,15 +115,15 @@ public final class RowNamer {
      *
      * @param comparisons for a column's name, the values of each equality on it; an empty list if they are unknown
      */
-    public Agreement compare(Object key, Function<String, List<List<Object>>> comparisons) {
+    public KeyMatch compare(Object key, Function<String, List<List<Object>>> comparisons) {
         List<SqlIdentifier> variables = keyFormat.variables();
         int firstKind = kinds.size() - variables.size();
-        Agreement best = Agreement.CONTRADICTS;
+        KeyMatch best = KeyMatch.CONTRADICTS;
         for (List<?> parts : Objects.requireNonNullElse(split(key), List.<List<?>>of())) {
-            Agreement worst = Agreement.CONFIRMS;
+            KeyMatch worst = KeyMatch.CONFIRMS;
             for (int i = 0; i < variables.size(); i++) {
                 if (!variables.get(i).isPattern()) {
-                    Agreement column = compare(
+                    KeyMatch column = compare(
                             kinds.get(firstKind + i),
                             parts.get(i),
                             comparisons.apply(variables.get(i).text()));
@@ -135,21 +135,21 @@ public final class RowNamer {
         return best;
     }
 
-    private static Agreement compare(KeyKind kind, @Nullable Object keyPart, List<List<Object>> equalities) {
+    private static KeyMatch compare(KeyKind kind, @Nullable Object keyPart, List<List<Object>> equalities) {
         String expected = kind.canonicalize(keyPart);
-        Agreement agreement = Agreement.CONTRADICTS;
+        KeyMatch match = KeyMatch.CONTRADICTS;
         for (List<Object> values : equalities) {
             List<@Nullable String> compared =
                     values.stream().map(kind::canonicalize).toList();
             if (values.isEmpty() || compared.contains(null)) {
-                agreement = Agreement.UNKNOWN;
+                match = KeyMatch.UNKNOWN;
             } else if (compared.stream()
                     .allMatch(value -> Objects.equals(value, expected)
                             || (expected != null && value != null && expected.equals(kind.alternativeKey(value))))) {
-                return Agreement.CONFIRMS;
+                return KeyMatch.CONFIRMS;
             }
         }
-        return agreement;
+        return match;
     }
 
     private static boolean isTuple(Object key) {

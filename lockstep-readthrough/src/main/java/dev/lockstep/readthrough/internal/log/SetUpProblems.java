@@ -100,9 +100,9 @@ final class SetUpProblems {
     }
 
     /** For the check at the start. */
-    void reportIfFatal(Application application) throws WrongSetUpException {
+    void reportIfFatal(SetUpContext setUpContext) throws WrongSetUpException {
         if (preventsStart) {
-            throw new WrongSetUpException(toReport(application), this);
+            throw new WrongSetUpException(toReport(setUpContext), this);
         }
     }
 
@@ -110,11 +110,11 @@ final class SetUpProblems {
      * One line for each problem, and then blocks to paste, each with a heading and indented by four spaces. The starter merges the reports
      * of all caches by these lines.
      */
-    String toReport(Application application) {
+    String toReport(SetUpContext setUpContext) {
         return "The set-up is incomplete.\n"
                 + messages.stream().map(message -> "- " + message + ".\n").collect(Collectors.joining())
                 + settingsBlocks()
-                + block("Run this as an administrator of " + application.address() + ":", statements());
+                + block("Run this as an administrator of " + setUpContext.address() + ":", statements());
     }
 
     /** A server's or a driver's error in one line, and without the connection ID by which MariaDB's driver makes each one unique. */

@@ -12,7 +12,7 @@ public final class SetUpReport {
     /**
      * Checks the log, and returns the text of the report.
      *
-     * @param tablesSql mends Lockstep's tables; it comes first, since the follower's grants name them
+     * @param tablesSql creates Lockstep's tables and grants access to them. It is printed first, since the follower's grants need them
      */
     public static String of(
             SQLException tablesError,
@@ -32,6 +32,6 @@ public final class SetUpReport {
             }
         }
         problems.removeMessagesStartingWith(ChangeLogFactory.GATE_ACCESS_PREFIX); // the same cause
-        return problems.toReport(logs.application());
+        return problems.toReport(logs.setUpContext());
     }
 }

@@ -7,6 +7,8 @@ public final class SettingNames {
     public static final String TABLES_ADVICE =
             "Name your tables, or * for all, in " + TABLES + ", and the start prints the SQL that they need";
     public static final String URL_HINT = "see lockstep.follow.url, or CachedDatabase.followAs";
+    public static final String LOGIN_HINT =
+            "Check its user and password: lockstep.follow.username and .password, or CachedDatabase.followAs";
 
     private SettingNames() {}
 }

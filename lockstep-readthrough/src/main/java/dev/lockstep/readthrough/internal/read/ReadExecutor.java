@@ -504,7 +504,7 @@ public final class ReadExecutor<K, V> {
             return read.tryCompleteAsStale();
         }
         String payload = String.valueOf(read.state.payload());
-        Keyspace stored = read.keyspace.forStoredLabel(Payload.labelIn(payload));
+        Keyspace stored = read.keyspace.forStoredPayload(payload);
         if (stored == null || !read.tryDecode(stored, payload)) {
             read.state = read.state.rejectHit();
             return false;

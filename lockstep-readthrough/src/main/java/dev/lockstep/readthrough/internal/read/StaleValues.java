@@ -68,7 +68,7 @@ public final class StaleValues<V> {
         CompletableFuture<@Nullable String> fingerprint = fingerprintOf(keyspace, keyText, last);
         return () -> {
             String found = payload.join();
-            Keyspace stored = found == null ? null : keyspace.forStoredLabel(Payload.labelIn(found));
+            Keyspace stored = found == null ? null : keyspace.forStoredPayload(found);
             return found == null || stored == null
                     ? null
                     : decode(

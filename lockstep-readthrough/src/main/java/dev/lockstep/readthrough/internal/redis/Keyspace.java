@@ -193,6 +193,11 @@ public final class Keyspace {
                 : labeling.verifier.keyspaceOfStored(storedLabel);
     }
 
+    /** As {@link #forStoredLabel}, but parses the payload only if this cache labels its entries. */
+    public @Nullable Keyspace forStoredPayload(String payload) {
+        return labeling == null ? this : forStoredLabel(Payload.labelIn(payload));
+    }
+
     /** The fingerprint of a key's entry, up to its parent tokens. */
     public String fingerprintOf(KeyText key) {
         if (parentTokens.size() == parents.size()) {

@@ -51,7 +51,7 @@ public final class StatementLog {
     private final Predicate<Query> needsSearchPath;
     private final Set<Execution> executions = new LinkedHashSet<>();
     private final IdentityHashMap<Connection, List<String>> searchPaths = new IdentityHashMap<>(2);
-    private @Nullable String gap;
+    private @Nullable String incompleteReason;
     private volatile boolean isOfBatch;
 
     /** @param needsSearchPath whether to ask the connection for its schemas, which takes a round trip */
@@ -103,12 +103,12 @@ public final class StatementLog {
 
     /** @param reason completes the sentence "The load …" */
     public synchronized void markIncomplete(String reason) {
-        gap = gap == null ? reason : gap;
+        incompleteReason = incompleteReason == null ? reason : incompleteReason;
     }
 
     /** Why the load may have read more than this log shows; null if nothing suggests that. */
-    public synchronized @Nullable String gap() {
-        return gap;
+    public synchronized @Nullable String incompleteReason() {
+        return incompleteReason;
     }
 
     public void markBatch() {

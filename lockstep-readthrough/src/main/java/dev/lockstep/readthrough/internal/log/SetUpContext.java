@@ -10,4 +10,4 @@ import javax.sql.DataSource;
  * @param address names the database in messages, without secrets
  * @param refusedRules those of the caches whose check has failed so far; thread-safe
  */
-public record Application(DataSource dataSource, String address, Set<Rule> refusedRules) {}
+public record SetUpContext(DataSource dataSource, String address, Set<Rule> refusedRules) {}
