@@ -59,7 +59,7 @@
       <artifactId>picocli</artifactId>
     </dependency>
 
-    <!-- Without jline-terminal-jni: the terminal is asked by stty, and no native library is unpacked into /tmp. -->
+    <!-- Without jline-terminal-jni: the terminal is asked by stty. -->
     <dependency>
       <groupId>org.jline</groupId>
       <artifactId>jline-terminal</artifactId>

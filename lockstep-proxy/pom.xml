@@ -22,6 +22,24 @@
       <artifactId>lockstep-topology</artifactId>
     </dependency>
 
+    <!-- Only epoll can limit unacknowledged data. With these, all of the command uses it, and NIO where the library does not load. -->
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-transport-classes-epoll</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-transport-native-epoll</artifactId>
+      <classifier>linux-x86_64</classifier>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-transport-native-epoll</artifactId>
+      <classifier>linux-aarch_64</classifier>
+      <scope>runtime</scope>
+    </dependency>
+
     <dependency>
       <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-local</artifactId>

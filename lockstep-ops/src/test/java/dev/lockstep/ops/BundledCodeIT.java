@@ -71,6 +71,17 @@ class BundledCodeIT {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {COMPLETE, OPS})
+    void eachJarHasEpollForBothProcessors(String file) throws IOException {
+        try (FileSystem jar = FileSystems.newFileSystem(Path.of(file))) {
+            for (String processor : List.of("x86_64", "aarch_64")) {
+                assertThat(jar.getPath("META-INF/native/libnetty_transport_native_epoll_" + processor + ".so"))
+                        .isNotEmptyFile();
+            }
+        }
+    }
+
     private static void assertTextsExist(Path list, String text) {
         assertThat(TEXT.matcher(text).results().map(MatchResult::group))
                 .isNotEmpty()

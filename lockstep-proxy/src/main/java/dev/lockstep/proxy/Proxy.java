@@ -13,14 +13,14 @@ import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisException;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFactory;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
-import io.netty.channel.nio.NioIoHandler;
-import io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.netty.channel.ServerChannel;
 import io.netty.resolver.AddressResolverGroup;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.net.InetSocketAddress;
@@ -80,8 +80,8 @@ public final class Proxy implements AutoCloseable {
         TlsContext clientTls = settings.clientTls == null ? null : TlsContext.fromClients(settings.clientTls);
         NetworkThreads threads = NetworkThreads.start(2);
         closers.push(threads::close);
-        EventLoopGroup group = new MultiThreadIoEventLoopGroup(
-                1, new DefaultThreadFactory("lockstep-proxy"), NioIoHandler.newFactory());
+        EventLoopGroup group =
+                new MultiThreadIoEventLoopGroup(1, new DefaultThreadFactory("lockstep-proxy"), Transport.ioHandler());
         closers.push(() -> group.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly(5, TimeUnit.SECONDS));
         loop = group.next();
         // A client's schedule, since there may be a proxy beside each of hundreds of applications.
@@ -171,7 +171,7 @@ public final class Proxy implements AutoCloseable {
     private Channel listen(InetSocketAddress local, @Nullable TlsContext tls) throws InterruptedException {
         ChannelFuture bound = new ServerBootstrap()
                 .group(loop)
-                .channel(NioServerSocketChannel.class)
+                .channelFactory((ChannelFactory<ServerChannel>) Transport::newListener)
                 .childOption(ChannelOption.SO_KEEPALIVE, true)
                 .childHandler(new ChannelInitializer<>() {
                     @Override
