@@ -95,7 +95,7 @@ final class ClientRuntime {
         }
         watcher = newWatcher;
         nodeClient = new NodeClient(resources, deployment.clientOptions());
-        nodeClient.allowSlowHandshakes(deployment);
+        nodeClient.applyTimeouts(deployment);
         Environment environment = new Environment(
                 deployment,
                 resources,

@@ -149,6 +149,14 @@ public final class Deployment {
     }
 
     /**
+     * How long the other host may acknowledge nothing, not even TCP keepalive probes, before a connection is closed; default 15 s. A slow
+     * or busy server still acknowledges them.
+     */
+    public Duration keepAliveTimeout() {
+        return settings.keepAliveTimeout;
+    }
+
+    /**
      * How often a healthy data node is polled for its role and offset; default 250 ms. Unless this is set explicitly, an application's
      * client polls only once a second.
      */
@@ -296,6 +304,7 @@ public final class Deployment {
         private Duration timeout = TimeoutDefaults.TIMEOUT;
         private Duration socketTimeout = TimeoutDefaults.SOCKET_TIMEOUT;
         private Duration connectTimeout = TimeoutDefaults.CONNECT_TIMEOUT;
+        private Duration keepAliveTimeout = TimeoutDefaults.KEEP_ALIVE_TIMEOUT;
         private boolean hasSocketTimeout;
         private boolean hasConnectTimeout;
         private @Nullable Duration heartbeat;
@@ -328,6 +337,7 @@ public final class Deployment {
             timeout = other.timeout;
             socketTimeout = other.socketTimeout;
             connectTimeout = other.connectTimeout;
+            keepAliveTimeout = other.keepAliveTimeout;
             hasSocketTimeout = other.hasSocketTimeout;
             hasConnectTimeout = other.hasConnectTimeout;
             heartbeat = other.heartbeat;
@@ -413,6 +423,11 @@ public final class Deployment {
         public Builder connectTimeout(Duration connectTimeout) {
             this.connectTimeout = requirePositive("connectTimeout", connectTimeout);
             this.hasConnectTimeout = true;
+            return this;
+        }
+
+        public Builder keepAliveTimeout(Duration keepAliveTimeout) {
+            this.keepAliveTimeout = requirePositive("keepAliveTimeout", keepAliveTimeout);
             return this;
         }
 

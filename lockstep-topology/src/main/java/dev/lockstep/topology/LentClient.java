@@ -1,7 +1,7 @@
 package dev.lockstep.topology;
 
-import dev.lockstep.topology.internal.connect.CacheBypassingResolverGroup;
-import dev.lockstep.topology.internal.connect.HandshakeTimeoutCustomizer;
+import dev.lockstep.topology.internal.NameResolver;
+import dev.lockstep.topology.internal.connect.SocketCustomizer;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.metrics.CommandLatencyRecorder;
@@ -49,19 +49,25 @@ public class LentClient extends RedisClient {
                 .eventLoopGroupProvider(resources.eventLoopGroupProvider())
                 .eventExecutorGroup(resources.eventExecutorGroup())
                 .timer(resources.timer())
-                .nettyCustomizer(new HandshakeTimeoutCustomizer(resources.nettyCustomizer()))
-                .addressResolverGroup(CacheBypassingResolverGroup.wrap(resources.addressResolverGroup()))
+                .nettyCustomizer(new SocketCustomizer(resources.nettyCustomizer()))
+                .addressResolverGroup(NameResolver.of(resources))
                 .tracing(Tracing.disabled())
                 .commandLatencyRecorder(recorder.isEnabled() ? recorderAdapter.apply(recorder) : recorder);
         return (reconnectDelay == null ? builder : builder.reconnectDelay(reconnectDelay)).build();
     }
 
-    /** Lets a slow server's handshake take up to four times the connect timeout, unless the user has set that timeout explicitly. */
+    /**
+     * Applies the deployment's keepalive timeout to later connections. Also lets a slow server's handshake take up to four times the connect
+     * timeout, unless the user has set that timeout explicitly.
+     */
+    public void applyTimeouts(Deployment deployment) {
+        ((SocketCustomizer) getResources().nettyCustomizer()).applyTimeouts(deployment);
+    }
+
+    /** @deprecated use {@link #applyTimeouts} */
+    @Deprecated
     public void allowSlowHandshakes(Deployment deployment) {
-        if (!deployment.hasConnectTimeout()
-                && getResources().nettyCustomizer() instanceof HandshakeTimeoutCustomizer customizer) {
-            customizer.enableBackoff();
-        }
+        applyTimeouts(deployment);
     }
 
     /** Completes promptly and normally, even if the application has already shut down the event loops. */
@@ -72,7 +78,7 @@ public class LentClient extends RedisClient {
                 .orTimeout(unit.toMillis(timeout) + SHUTDOWN_GRACE_MILLIS, TimeUnit.MILLISECONDS)
                 .exceptionally(failure -> null)
                 .thenRun(() -> {
-                    if (getResources().addressResolverGroup() instanceof CacheBypassingResolverGroup resolvers) {
+                    if (getResources().addressResolverGroup() instanceof NameResolver resolvers) {
                         resolvers.close();
                     }
                     Future<Boolean> unused = getResources().shutdown(0, 0, unit);

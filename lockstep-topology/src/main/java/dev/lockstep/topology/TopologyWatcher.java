@@ -94,7 +94,7 @@ public final class TopologyWatcher implements AutoCloseable {
                 Deployment::withoutHandshake);
         this.sentinelClient = new AsyncClient(resources);
         sentinelClient.setOptions(deployment.sentinelOptions());
-        sentinelClient.allowSlowHandshakes(deployment);
+        sentinelClient.applyTimeouts(deployment);
         WatcherLoop loop = sharedLoop == null ? new WatcherLoop(Duration.ZERO) : sharedLoop;
         this.ownLoop = sharedLoop == null ? loop : null;
         this.registration = loop.register(this::runCycle, startupResult::completeExceptionally);

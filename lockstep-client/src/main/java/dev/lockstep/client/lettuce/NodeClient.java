@@ -2,6 +2,9 @@ package dev.lockstep.client.lettuce;
 
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.LentClient;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.ErrorReplies;
+import dev.lockstep.topology.internal.NameResolver;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.StatefulRedisConnectionImpl;
@@ -28,9 +31,9 @@ public final class NodeClient implements AutoCloseable {
         client.setOptions(options);
     }
 
-    /** Lets the handshake with a slow server take up to four times the connect timeout, unless the user has set that timeout. */
-    public void allowSlowHandshakes(Deployment deployment) {
-        client.allowSlowHandshakes(deployment);
+    /** See {@link LentClient#applyTimeouts}. */
+    public void applyTimeouts(Deployment deployment) {
+        client.applyTimeouts(deployment);
     }
 
     /** Sets the options of all later connections. They must not enable reconnecting or buffering. */
@@ -40,7 +43,10 @@ public final class NodeClient implements AutoCloseable {
 
     /** Connects and authenticates. Fails with Lettuce's exception if that is not possible within the URI's timeout. */
     public CompletionStage<NodeConnection> connect(RedisURI uri) {
-        return client.connectAsync(ByteArrayCodec.INSTANCE, uri).thenApply(NodeClient::connection);
+        return NameResolver.connectToAnyAddress(
+                new NodeAddress(uri.getHost(), uri.getPort()),
+                () -> client.connectAsync(ByteArrayCodec.INSTANCE, uri).thenApply(NodeClient::connection),
+                failure -> ErrorReplies.of(failure) == null);
     }
 
     private static NodeConnection connection(StatefulRedisConnection<byte[], byte[]> connection) {

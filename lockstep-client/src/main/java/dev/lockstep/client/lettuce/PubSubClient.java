@@ -37,9 +37,9 @@ public final class PubSubClient implements AutoCloseable {
         client.setOptions(options);
     }
 
-    /** Lets the handshake with a slow server take up to four times the connect timeout, unless the user has set that timeout. */
-    public void allowSlowHandshakes(Deployment deployment) {
-        client.allowSlowHandshakes(deployment);
+    /** See {@link LentClient#applyTimeouts}. */
+    public void applyTimeouts(Deployment deployment) {
+        client.applyTimeouts(deployment);
     }
 
     /** Sets the options of all later connections. */

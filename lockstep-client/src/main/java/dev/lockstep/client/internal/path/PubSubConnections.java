@@ -126,7 +126,7 @@ public final class PubSubConnections {
         this.preferredShard = new AtomicInteger(Long.hashCode(scheduler.nowNanos()));
 
         this.client = new PubSubClient(resources, options(deployment));
-        client.allowSlowHandshakes(deployment);
+        client.applyTimeouts(deployment);
         client.dialAfter(this::whenReadyToReconnect);
         routes.onNewPrimary = this::followPrimary;
     }

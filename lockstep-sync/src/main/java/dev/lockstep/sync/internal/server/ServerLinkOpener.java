@@ -7,23 +7,26 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Tls;
+import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.ErrorCode;
+import dev.lockstep.topology.internal.NameResolver;
+import dev.lockstep.topology.internal.TcpKeepAlive;
 import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.SslVerifyMode;
+import io.lettuce.core.resource.DefaultEventLoopGroupProvider;
+import io.lettuce.core.resource.Transports;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoopGroup;
-import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.WriteBufferWaterMark;
-import io.netty.channel.nio.NioIoHandler;
-import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
+import io.netty.resolver.AddressResolverGroup;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
@@ -39,6 +42,8 @@ public final class ServerLinkOpener {
     private static final int HIGH_WATER = 1 << 20;
     private static final int READ_BYTES = 1 << 20;
 
+    private static final AddressResolverGroup<?> RESOLVER = NameResolver.standard();
+
     private final Deployment deployment;
     /** Shared by all connections, so that those which batch their socket reads pause at the same times. */
     private final ReadPacer pacer = new ReadPacer(System::nanoTime);
@@ -47,10 +52,10 @@ public final class ServerLinkOpener {
         this.deployment = deployment;
     }
 
-    /** Event loops on daemon threads of this name. */
+    /** Event loops on daemon threads of this name. They use Lettuce's transport, which is epoll where that is available. */
     public static EventLoopGroup loops(String name, int threads) {
-        return new MultiThreadIoEventLoopGroup(
-                threads, new DefaultThreadFactory(name, true), NioIoHandler.newFactory());
+        return new DefaultEventLoopGroupProvider(threads, pool -> new DefaultThreadFactory(name, true))
+                .allocate(Transports.eventLoopGroupClass());
     }
 
     /** Builds a new context for each connection, as Lettuce does, so that renewed certificates are used. Null without TLS. */
@@ -76,8 +81,8 @@ public final class ServerLinkOpener {
     }
 
     /**
-     * Connects to a node. The future completes within {@link Deployment#connectTimeout} when the node accepts commands, or fails
-     * with an {@link OperatorNeededException}.
+     * Connects to a node. The future completes when the node accepts commands, or fails with an {@link OperatorNeededException}.
+     * {@link Deployment#connectTimeout} limits the connect and the handshake at each address of the node's name.
      *
      * @param loops from {@link #loops}, or one of them; the caller closes them
      * @param name what {@code CLIENT LIST} shall show
@@ -85,20 +90,30 @@ public final class ServerLinkOpener {
      */
     public CompletableFuture<ServerLink> open(
             EventLoopGroup loops, NodeAddress node, String name, ServerLink.Listener listener) {
+        return NameResolver.connectToAnyAddress(
+                node,
+                () -> connect(loops, node, name, listener),
+                failure -> Causes.find(failure, ErrorReplyException.class) == null);
+    }
+
+    private CompletableFuture<ServerLink> connect(
+            EventLoopGroup loops, NodeAddress node, String name, ServerLink.Listener listener) {
         long timeoutMillis = deployment.connectTimeout().toMillis();
         Attempt attempt = new Attempt(node, listener);
         SslContext ssl = ssl();
         new Bootstrap()
                 .group(loops)
-                .channel(NioSocketChannel.class)
+                .channel(Transports.socketChannelClass())
+                .resolver(RESOLVER)
                 .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) Math.min(timeoutMillis, Integer.MAX_VALUE))
                 .option(ChannelOption.TCP_NODELAY, true)
-                .option(ChannelOption.SO_KEEPALIVE, true)
                 .option(ChannelOption.WRITE_BUFFER_WATER_MARK, new WriteBufferWaterMark(LOW_WATER, HIGH_WATER))
                 .option(ChannelOption.RECVBUF_ALLOCATOR, new AdaptiveRecvByteBufAllocator(2048, 16 << 10, READ_BYTES))
                 .handler(new ChannelInitializer<>() {
                     @Override
                     protected void initChannel(Channel channel) {
+                        TcpKeepAlive.of(deployment).applyTo(channel);
+                        NameResolver.observe(channel);
                         if (ssl != null) {
                             SslHandler handler = ssl.newHandler(channel.alloc(), node.host(), node.port());
                             handler.setHandshakeTimeoutMillis(timeoutMillis);
@@ -107,19 +122,21 @@ public final class ServerLinkOpener {
                         ServerLink link =
                                 new ServerLink(channel, node, attempt, new RoundTripEstimator(System::nanoTime), pacer);
                         channel.pipeline().addLast(link.handler());
-                        channel.eventLoop()
-                                .schedule(
-                                        () -> attempt.timeOut(link, timeoutMillis),
-                                        timeoutMillis,
-                                        TimeUnit.MILLISECONDS);
-                        link.whenReady(() -> logIn(link, name, attempt));
+                        link.whenReady(() -> {
+                            channel.eventLoop()
+                                    .schedule(
+                                            () -> attempt.timeOut(link, timeoutMillis),
+                                            timeoutMillis,
+                                            TimeUnit.MILLISECONDS);
+                            logIn(link, name, attempt);
+                        });
                     }
                 })
                 .connect(node.host(), node.port())
                 .addListener(connected -> {
                     if (!connected.isSuccess()) {
                         attempt.fail("no connection to " + node + ": "
-                                + RetryLaterException.describeCauses(connected.cause()));
+                                + RetryLaterException.describeCauses(connected.cause()) + NameResolver.describe(node));
                     }
                 });
         return attempt.result;

@@ -44,6 +44,7 @@ public record DeploymentUri(String uri) {
             "timeout",
             "socketTimeout",
             "connectTimeout",
+            "keepAliveTimeout",
             "clientName",
             "readerEndpoint",
             "passwordFile",
@@ -132,6 +133,7 @@ public record DeploymentUri(String uri) {
         if (options.containsKey("connectTimeout")) {
             builder.connectTimeout(parseDuration(options, "connectTimeout", TimeoutDefaults.CONNECT_TIMEOUT));
         }
+        builder.keepAliveTimeout(parseDuration(options, "keepAliveTimeout", TimeoutDefaults.KEEP_ALIVE_TIMEOUT));
         builder.holdWhenIsolated(parseBoolean("holdWhenIsolated", options.getOrDefault("holdWhenIsolated", "no")));
         builder.clientName(options.get("clientName"));
         if (options.containsKey("addressTranslation")) {
@@ -452,6 +454,7 @@ public record DeploymentUri(String uri) {
         addIfNotDefault(options, "timeout", deployment.timeout(), TimeoutDefaults.TIMEOUT);
         addIfNotDefault(options, "socketTimeout", deployment.socketTimeout(), TimeoutDefaults.SOCKET_TIMEOUT);
         addIfNotDefault(options, "connectTimeout", deployment.connectTimeout(), TimeoutDefaults.CONNECT_TIMEOUT);
+        addIfNotDefault(options, "keepAliveTimeout", deployment.keepAliveTimeout(), TimeoutDefaults.KEEP_ALIVE_TIMEOUT);
         if (sentinelLogin.hasPassword()) {
             if (deployment.sentinelUsername() != null) {
                 options.add("sentinelUsername=" + deployment.sentinelUsername());

@@ -49,8 +49,7 @@ public final class Dialer {
         this.effectiveDeployment = deployment;
         this.detectionDone = !detectProxy;
         client.setOptions(deployment.clientOptions());
-        // Unless the user has set a connect timeout, a handshake that times out gets more time at the next attempt.
-        client.allowSlowHandshakes(deployment);
+        client.applyTimeouts(deployment);
     }
 
     /** The deployment, with its settings adapted to the endpoint. */

@@ -1,11 +1,13 @@
 package dev.lockstep.topology.internal.connect;
 
 import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.TopologyException.Kind;
 import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.ErrorReplies;
+import dev.lockstep.topology.internal.NameResolver;
 import dev.lockstep.topology.internal.ProblemText;
 import dev.lockstep.topology.internal.config.Credentials;
 import io.lettuce.core.RedisCommandExecutionException;
@@ -55,6 +57,11 @@ public record Problem(Kind kind, String text, boolean permanent, ProblemCause ca
 
     public Problem withCause(ProblemCause specificCause) {
         return new Problem(kind, text, permanent, specificCause);
+    }
+
+    /** Adds what DNS has to do with a server that is out of reach. */
+    public Problem at(NodeAddress address) {
+        return cause.isOutOfReach() ? new Problem(kind, text + NameResolver.describe(address), permanent, cause) : this;
     }
 
     /** Classifies a Lettuce exception from a connection to a data node or a sentinel. */

@@ -7,8 +7,8 @@ import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Standing;
 import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.NameResolver;
 import dev.lockstep.topology.internal.StallAwareTimeout;
-import dev.lockstep.topology.internal.connect.CacheBypassingResolverGroup;
 import dev.lockstep.topology.internal.probe.NodeProbe;
 import dev.lockstep.topology.internal.probe.ProbeContext;
 import io.lettuce.core.api.StatefulRedisConnection;
@@ -144,7 +144,7 @@ final class AddressMoveDetector {
         lastProbeNanos = nowNanos;
         probeCount++;
         // Force a fresh DNS lookup.
-        CacheBypassingResolverGroup.invalidate(address, nowNanos);
+        NameResolver.invalidate(address, nowNanos);
         CompletableFuture<ObservedServer> unused = context.dialer()
                 .connect(address)
                 .thenCompose(this::identify)

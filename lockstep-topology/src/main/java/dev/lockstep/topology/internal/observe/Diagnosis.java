@@ -96,7 +96,7 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
         for (SentinelProbe sentinel : sentinels) {
             Problem problem = sentinel.wasAttempted()
                     ? sentinel.problem()
-                    : Problem.timeout(ConnectionStyle.toSentinel(deployment));
+                    : Problem.timeout(ConnectionStyle.toSentinel(deployment)).at(sentinel.address());
             if (problem != null) {
                 findings.add(new Finding("sentinel " + sentinel.address(), problem));
             }
@@ -162,8 +162,9 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
 
     private Finding finding(NodeProbe node) {
         String server = sentinels.isEmpty() ? "server " + node.address() : "primary " + node.address();
-        Problem problem =
-                node.wasAttempted() ? node.problem() : Problem.timeout(ConnectionStyle.toDataNode(deployment));
+        Problem problem = node.wasAttempted()
+                ? node.problem()
+                : Problem.timeout(ConnectionStyle.toDataNode(deployment)).at(node.address());
         ReplicationInfo info = node.info();
         if (problem != null) {
             return new Finding(server, problem);

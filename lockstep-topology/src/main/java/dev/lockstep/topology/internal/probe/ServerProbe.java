@@ -3,11 +3,11 @@ package dev.lockstep.topology.internal.probe;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.TopologyException;
+import dev.lockstep.topology.internal.NameResolver;
 import dev.lockstep.topology.internal.PollBudget;
 import dev.lockstep.topology.internal.ProblemText;
 import dev.lockstep.topology.internal.StallAwareTimeout;
 import dev.lockstep.topology.internal.connect.AsyncClient;
-import dev.lockstep.topology.internal.connect.CacheBypassingResolverGroup;
 import dev.lockstep.topology.internal.connect.ConnectionStyle;
 import dev.lockstep.topology.internal.connect.ProbeConnection;
 import dev.lockstep.topology.internal.connect.Problem;
@@ -65,9 +65,10 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
     /** Only the first connection may use a cached DNS entry: any later one means that the server was lost. */
     private CompletionStage<C> dial(Supplier<CompletionStage<C>> opener) {
         if (attempted) {
-            CacheBypassingResolverGroup.invalidate(address, context.nanoClock().getAsLong());
+            NameResolver.invalidate(address, context.nanoClock().getAsLong());
         }
-        return opener.get();
+        return NameResolver.connectToAnyAddress(
+                address, opener, failure -> Problem.of(failure, style).kind() == TopologyException.Kind.UNREACHABLE);
     }
 
     /**
@@ -227,7 +228,7 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
             // Not the text: an error reply may echo the arguments of AUTH.
             LOG.debug("{} is unusable: {}, {}", address, cause.kind(), cause.cause());
         }
-        problem = cause;
+        problem = cause.at(address);
         attempted = true;
     }
 

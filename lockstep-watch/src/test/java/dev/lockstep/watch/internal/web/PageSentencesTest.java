@@ -40,7 +40,7 @@ class PageSentencesTest {
                         sources(
                                 "topology",
                                 "PrimaryCapabilities|AdminConnection|AnnouncedAddress|ConnectionStyle|Credentials|Diagnosis|Electorate|FileText"
-                                        + "|ReplicationLoginDecision|HandshakeTimeoutCustomizer|InfoText|ProblemText|Node|NodeProbe|SingleShard|PrimaryDecision"
+                                        + "|ReplicationLoginDecision|HandshakeTimeouts|HostAddresses|DnsLookup|InfoText|ProblemText|Node|NodeProbe|SingleShard|PrimaryDecision"
                                         + "|ProbeConnection|Problem|Promise|SecretFile|SentinelProbe|ServerProbe|Shard|TopologyWatcher")));
         MADE.addAll(
                 Sentences.in(

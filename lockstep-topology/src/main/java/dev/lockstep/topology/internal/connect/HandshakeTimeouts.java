@@ -3,8 +3,6 @@ package dev.lockstep.topology.internal.connect;
 import dev.lockstep.topology.internal.StallAwareTimeout;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.protocol.RedisHandshakeHandler;
-import io.lettuce.core.resource.NettyCustomizer;
-import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
@@ -23,43 +21,30 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * <p>It replaces the timers of Lettuce and Netty with {@link StallAwareTimeout}, which does not count time in which this process is stalled.
  * Otherwise a CPU-starved process would time out and restart every handshake.
  */
-public final class HandshakeTimeoutCustomizer implements NettyCustomizer {
+final class HandshakeTimeouts {
 
     /** After a timeout at this factor, the factor returns to 1. The server may be frozen, and its address may move soon. */
     private static final int MAX_TIMEOUT_FACTOR = 4;
 
-    private final NettyCustomizer delegate;
     /** The multiplier of the connect timeout for each server whose last handshake was slow; 1 for servers without an entry. */
     private final Map<SocketAddress, Integer> timeoutFactors = new ConcurrentHashMap<>();
 
     private volatile boolean backoffEnabled;
 
-    /** @param delegate the application's customizer */
-    public HandshakeTimeoutCustomizer(NettyCustomizer delegate) {
-        this.delegate = delegate;
-    }
-
     /**
      * From now on, each timeout doubles the limit of the next handshake. Otherwise no handshake with an overloaded endpoint would finish.
      */
-    public void enableBackoff() {
+    void enableBackoff() {
         backoffEnabled = true;
     }
 
-    @Override
-    public void afterBootstrapInitialized(Bootstrap bootstrap) {
-        delegate.afterBootstrapInitialized(bootstrap);
-    }
-
-    @Override
-    public void afterChannelInitialized(Channel channel) {
+    void applyTo(Channel channel) {
         SslHandler tls = channel.pipeline().get(SslHandler.class);
         if (tls != null) {
             tls.setHandshakeTimeoutMillis(0); // disabled: the timeout of Lettuce's handshake covers TLS too
         }
         ChannelHandlerContext handshakeContext = channel.pipeline().context(RedisHandshakeHandler.class);
         channel.pipeline().addBefore(handshakeContext.name(), null, new TimeoutStarter(handshakeContext));
-        delegate.afterChannelInitialized(channel);
     }
 
     private void startTimeout(CompletableFuture<Void> handshake, Channel channel) {

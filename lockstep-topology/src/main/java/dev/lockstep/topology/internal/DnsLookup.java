@@ -1,0 +1,135 @@
+package dev.lockstep.topology.internal;
+
+import io.netty.resolver.AddressResolver;
+import io.netty.resolver.AddressResolverGroup;
+import io.netty.resolver.DefaultAddressResolverGroup;
+import io.netty.util.NetUtil;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import io.netty.util.concurrent.EventExecutor;
+import io.netty.util.concurrent.Future;
+import io.netty.util.concurrent.ImmediateEventExecutor;
+import java.net.Inet6Address;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.net.UnknownHostException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Asks a resolver of Netty for the addresses of a name, and records the outcome.
+ *
+ * @param executor calls the resolver
+ */
+record DnsLookup(AddressResolver<?> resolver, Executor executor) {
+
+    /** For the JDK's resolver, which blocks. A thread ends as soon as its lookup has. */
+    private static final Executor BLOCKING_LOOKUPS = new ThreadPoolExecutor(
+            0,
+            Integer.MAX_VALUE,
+            0,
+            TimeUnit.SECONDS,
+            new SynchronousQueue<>(),
+            new DefaultThreadFactory("lockstep-dns", true));
+
+    /** How Netty, glibc, musl, macOS and Windows say that a name does not exist. */
+    private static final Pattern NO_SUCH_NAME = Pattern.compile(
+            "NXDOMAIN|Name or service not known|Name does not resolve|nodename nor servname|No such host is known");
+
+    static DnsLookup of(AddressResolverGroup<?> resolvers, EventExecutor eventLoop) {
+        return resolvers instanceof DefaultAddressResolverGroup
+                ? new DnsLookup(resolvers.getResolver(ImmediateEventExecutor.INSTANCE), BLOCKING_LOOKUPS)
+                : new DnsLookup(resolvers.getResolver(eventLoop), Runnable::run);
+    }
+
+    /** Null if the host is a name, or an IPv6 address with a scope. */
+    static @Nullable InetSocketAddress parseIpAddress(InetSocketAddress name) {
+        String host = name.getHostString();
+        InetAddress address = host.contains("%") ? null : NetUtil.createInetAddressFromIpAddressString(host);
+        return address == null ? null : new InetSocketAddress(address, name.getPort());
+    }
+
+    /** Falls back to the name's own spelling, since a hosts file may be case-sensitive. */
+    CompletableFuture<Void> refresh(String name, HostAddresses host, long startNanos) {
+        String spelling = host.spelling();
+        return lookUp(spelling, name, host)
+                .exceptionallyCompose(
+                        failure -> spelling.equals(name) || isTimeout(failure) // one timeout is long enough
+                                ? CompletableFuture.failedFuture(failure)
+                                : lookUp(name, name, host))
+                .whenComplete((done, failure) -> {
+                    if (failure == null) {
+                        return;
+                    }
+                    if (NO_SUCH_NAME.matcher(Causes.rootMessage(failure)).find()) {
+                        host.onNameAbsent();
+                    } else {
+                        host.onLookupFailed(describe(failure), startNanos);
+                    }
+                });
+    }
+
+    /** Asks for one address first. The whole list is cached by then, or else waits for IPv6 answers that some networks drop. */
+    private CompletableFuture<Void> lookUp(String spelling, String name, HostAddresses host) {
+        SocketAddress query = InetSocketAddress.createUnresolved(spelling, 0);
+        return this.<SocketAddress>call(() -> resolver.resolve(query)).thenCompose(first -> {
+            host.onFirstAddress(withName(name, first));
+            return this.<List<? extends SocketAddress>>call(() -> resolver.resolveAll(query))
+                    .thenAccept(all -> host.onResolved(
+                            all.stream().map(each -> withName(name, each)).toList()))
+                    .exceptionally(failure -> null);
+        });
+    }
+
+    private <T> CompletableFuture<T> call(Supplier<Future<? extends T>> query) {
+        CompletableFuture<T> result = new CompletableFuture<>();
+        executor.execute(() -> {
+            Future<? extends T> answer = query.get();
+            Future<?> unused = answer.addListener(done -> {
+                if (answer.isSuccess()) {
+                    result.complete(answer.getNow());
+                } else {
+                    result.completeExceptionally(answer.cause());
+                }
+            });
+        });
+        return result;
+    }
+
+    /** The address under the name as the user wrote it, not as it was looked up. */
+    private static InetAddress withName(String name, SocketAddress resolved) {
+        InetAddress address = ((InetSocketAddress) resolved).getAddress();
+        try {
+            return address instanceof Inet6Address v6 && v6.getScopeId() != 0
+                    ? Inet6Address.getByAddress(name, v6.getAddress(), v6.getScopeId())
+                    : InetAddress.getByAddress(name, address.getAddress());
+        } catch (UnknownHostException e) {
+            throw new IllegalStateException("An IP address has an invalid length", e);
+        }
+    }
+
+    private static boolean isTimeout(Throwable failure) {
+        return Causes.rootMessage(failure).contains("timed out");
+    }
+
+    /** Netty's own text for a timeout has several lines of packet fields. */
+    private static String describe(Throwable failure) {
+        return isTimeout(failure) ? "no name server answers" : Causes.rootMessage(failure);
+    }
+
+    static UnknownHostException unknownHost(String name, @Nullable Throwable failure) {
+        UnknownHostException reported = Causes.find(failure, UnknownHostException.class);
+        if (reported != null && !isTimeout(reported)) {
+            return reported;
+        }
+        return new UnknownHostException(
+                "DNS cannot resolve " + name + (failure == null ? "" : ": " + describe(failure)));
+    }
+}

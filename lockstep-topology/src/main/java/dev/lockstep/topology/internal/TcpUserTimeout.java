@@ -1,0 +1,55 @@
+package dev.lockstep.topology.internal;
+
+import io.netty.channel.Channel;
+import io.netty.channel.epoll.EpollSocketChannel;
+import io.netty.channel.epoll.EpollTcpInfo;
+import java.time.Duration;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Limits how long sent data may stay unacknowledged, by {@code TCP_USER_TIMEOUT}. Needs Netty's optional epoll transport.
+ *
+ * <p>Linux applies that option also to a live peer that has stopped reading, such as a slow client or a busy server. So it is set only
+ * while the peer misses packets. The kernel counts from the first retransmission, however late the option is set.
+ */
+final class TcpUserTimeout implements Runnable {
+
+    private static final int CHECKS_PER_TIMEOUT = 3;
+
+    private final EpollSocketChannel channel;
+    private final int timeoutMillis;
+    private boolean enabled;
+
+    private TcpUserTimeout(EpollSocketChannel channel, int timeoutMillis) {
+        this.channel = channel;
+        this.timeoutMillis = timeoutMillis;
+    }
+
+    /** Leaves a timeout alone that the application has set. */
+    static void start(Channel epollChannel, Duration timeout) {
+        EpollSocketChannel channel = (EpollSocketChannel) epollChannel;
+        if (channel.config().getTcpUserTimeout() != 0) {
+            return;
+        }
+        int timeoutMillis = Math.toIntExact(timeout.toMillis());
+        long periodMillis = timeoutMillis / CHECKS_PER_TIMEOUT;
+        Future<?> checks = channel.eventLoop()
+                .scheduleWithFixedDelay(
+                        new TcpUserTimeout(channel, timeoutMillis), periodMillis, periodMillis, TimeUnit.MILLISECONDS);
+        Future<?> unused = channel.closeFuture().addListener(closed -> checks.cancel(false));
+    }
+
+    @Override
+    public void run() {
+        if (channel.isActive()) {
+            EpollTcpInfo info = channel.tcpInfo();
+            // One unanswered probe may still be in flight.
+            boolean missesPackets = info.retransmits() > 0 || info.probes() > 1;
+            if (missesPackets != enabled) {
+                enabled = missesPackets;
+                channel.config().setTcpUserTimeout(enabled ? timeoutMillis : 0);
+            }
+        }
+    }
+}
