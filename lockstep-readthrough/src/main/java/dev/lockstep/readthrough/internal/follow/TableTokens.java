@@ -41,7 +41,7 @@ final class TableTokens implements Tokens {
     /** By {@link Dependency}, and for columns. Row tokens are not kept. */
     private final Map<String, ParentToken> tokensByName = new HashMap<>();
 
-    private final Map<String, String> namesByChannel = new HashMap<>();
+    private final Map<String, String> namesByRule = new HashMap<>();
     private final Map<String, KeyKind> kindsByColumn = new HashMap<>();
     private final Map<String, String> displayNames = new HashMap<>();
 
@@ -61,18 +61,18 @@ final class TableTokens implements Tokens {
         for (Relation relation : schema.relations()) {
             FollowedSchema.Table table = relation.table();
             if (table != null) {
-                add(table.channel(), Dependency.ofTable(relation.name()), Dependency.groupOf(relation.name()));
+                add(table.ruleName(), Dependency.ofTable(relation.name()), Dependency.groupOf(relation.name()));
                 for (KeyColumn column : table.keyColumns()) {
                     String name = Dependency.ofColumn(relation.name(), column.name());
-                    add(column.channel(), name, column.name());
+                    add(column.ruleName(), name, column.name());
                     kindsByColumn.putIfAbsent(name, column.kind());
                 }
             }
         }
     }
 
-    private void add(String channel, String name, String displayName) {
-        namesByChannel.put(channel, name);
+    private void add(String ruleName, String name, String displayName) {
+        namesByRule.put(ruleName, name);
         displayNames.put(name, displayName);
         tokensByName.computeIfAbsent(name, any -> token(name, GenerationPolicy.LONG_LIVED, Kind.TABLE));
     }
@@ -151,15 +151,15 @@ final class TableTokens implements Tokens {
     public List<RedisKey> invalidatedBy(ChangeBuffer.Batch changes, FollowedCache cache) {
         List<RedisKey> keys = new ArrayList<>();
         Map<ClearCause, String> detailsByCause = new EnumMap<>(ClearCause.class);
-        changes.clearsByCache().forEach((channel, clear) -> {
-            String name = namesByChannel.get(channel);
+        changes.clearsByCache().forEach((ruleName, clear) -> {
+            String name = namesByRule.get(ruleName);
             if (name != null) {
                 keys.add(RedisKey.of(keyPrefix + name));
                 detailsByCause.put(clear.cause(), clear.detail());
             }
         });
-        changes.keysByCache().forEach((channel, values) -> {
-            String column = namesByChannel.get(channel);
+        changes.keysByCache().forEach((ruleName, values) -> {
+            String column = namesByRule.get(ruleName);
             if (column != null) {
                 values.forEach(value -> keys.add(RedisKey.of(keyPrefix + Dependency.ofRows(column, value))));
             }
@@ -167,7 +167,7 @@ final class TableTokens implements Tokens {
         if (!keys.isEmpty()) {
             keys.add(anyTable.key());
         }
-        // Each change of a row clears the channel of its table.
+        // Each change of a row also triggers the rule for its whole table.
         detailsByCause.remove(ClearCause.TABLE);
         detailsByCause.forEach(cache::onCleared);
         return keys;
@@ -176,8 +176,8 @@ final class TableTokens implements Tokens {
     @Override
     public int countKeys(ChangeBuffer.Batch changes) {
         return changes.keysByCache().entrySet().stream()
-                .filter(channel -> namesByChannel.containsKey(channel.getKey()))
-                .mapToInt(channel -> channel.getValue().size())
+                .filter(entry -> namesByRule.containsKey(entry.getKey()))
+                .mapToInt(entry -> entry.getValue().size())
                 .sum();
     }
 }

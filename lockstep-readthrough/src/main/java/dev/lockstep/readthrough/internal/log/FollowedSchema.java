@@ -32,13 +32,13 @@ public final class FollowedSchema {
     /**
      * A followed table.
      *
-     * @param channel the name under which a {@link ChangeBuffer.Batch} reports any change of it
+     * @param ruleName the name under which a {@link ChangeBuffer.Batch} reports any change of it
      * @param keyColumns the columns whose changed values the log shows, the most selective first
      */
-    public record Table(String channel, List<KeyColumn> keyColumns) {}
+    public record Table(String ruleName, List<KeyColumn> keyColumns) {}
 
-    /** @param channel the name under which a {@link ChangeBuffer.Batch} reports its changed values */
-    public record KeyColumn(String name, String channel, KeyKind kind) {}
+    /** @param ruleName the name under which a {@link ChangeBuffer.Batch} reports its changed values */
+    public record KeyColumn(String name, String ruleName, KeyKind kind) {}
 
     private final String server;
     private final boolean isMysql;
@@ -68,8 +68,20 @@ public final class FollowedSchema {
 
     private static String definitionOf(Relation relation) {
         Query view = relation.view;
-        return relation.schema + "." + relation.name + " " + relation.table + " "
+        return relation.schema + "." + relation.name + " " + definitionOf(relation.table) + " "
                 + (view == null ? "" : view.reads() + " " + new TreeSet<>(view.callableNames()) + view.problem());
+    }
+
+    /** Part of a stored key, so this text must not follow the names in the code. */
+    private static String definitionOf(@Nullable Table table) {
+        if (table == null) {
+            return "null";
+        }
+        List<String> columns = table.keyColumns.stream()
+                .map(column ->
+                        "KeyColumn[name=%s, channel=%s, kind=%s]".formatted(column.name, column.ruleName, column.kind))
+                .toList();
+        return "Table[channel=%s, keyColumns=%s]".formatted(table.ruleName, columns);
     }
 
     /** The ID of the server whose catalog this is. */

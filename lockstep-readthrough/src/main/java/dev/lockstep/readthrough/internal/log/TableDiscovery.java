@@ -20,13 +20,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the tables that caches with {@code follow=auto} may depend on, for one {@link ChangeLog}. It gives the log one rule for each table
- * and one for each key column. Each rule has its own <em>channel</em>, a name in place of a cache's, so that a truncation, a cascade or a
+ * and one for each key column. Each rule has its own name in place of a cache's, so that a truncation, a cascade or a
  * wrong set-up affects only the values that depend on it. Confined to one thread.
  */
 public final class TableDiscovery {
 
-    /** Keeps channels apart from the names of caches. */
-    private static final String CHANNEL_PREFIX = "\0";
+    /** Keeps the names of these rules apart from those of caches. */
+    private static final String RULE_PREFIX = "\0";
 
     /**
      * All that a {@link FollowedSchema} depends on, besides the resolution of the rules.
@@ -88,8 +88,8 @@ public final class TableDiscovery {
                     .flatMap(pattern -> pattern.rule.columns().stream())
                     .forEach(column -> columns.add(isMysql ? column : column.foldedForPostgresql()));
             keyColumnsByTable.put(table, columns);
-            rules.put(channelOf(table, null), List.of(ruleFor(table, null)));
-            columns.forEach(column -> rules.put(channelOf(table, column), List.of(ruleFor(table, column))));
+            rules.put(ruleNameOf(table, null), List.of(ruleFor(table, null)));
+            columns.forEach(column -> rules.put(ruleNameOf(table, column), List.of(ruleFor(table, column))));
         }
         return rules;
     }
@@ -149,8 +149,8 @@ public final class TableDiscovery {
                 column == null ? null : new KeyFormat(List.of(column), List.of("", ""), false));
     }
 
-    private static String channelOf(Entry table, @Nullable SqlIdentifier column) {
-        return CHANNEL_PREFIX + ruleFor(table, column);
+    private static String ruleNameOf(Entry table, @Nullable SqlIdentifier column) {
+        return RULE_PREFIX + ruleFor(table, column);
     }
 
     private String remedyFor(Entry table) {
@@ -200,7 +200,7 @@ public final class TableDiscovery {
     }
 
     private Relation toRelation(Entry table, Set<SqlIdentifier> columns, ChangeLog.ResolvedRules resolved) {
-        String error = resolved.errorsByCache().get(channelOf(table, null));
+        String error = resolved.errorsByCache().get(ruleNameOf(table, null));
         if (error != null) {
             return unfollowed(table, "cannot be followed. " + error);
         }
@@ -209,18 +209,18 @@ public final class TableDiscovery {
         }
         List<KeyColumn> keys = new ArrayList<>();
         for (SqlIdentifier column : columns) {
-            KeyCatalog catalog = resolved.keysByCache().get(channelOf(table, column));
+            KeyCatalog catalog = resolved.keysByCache().get(ruleNameOf(table, column));
             KeyKind kind = catalog == null
                     ? KeyKind.OPAQUE
                     : catalog.kindsByRule().get(0).get(0);
             if (kind != KeyKind.OPAQUE) {
-                keys.add(new KeyColumn(fold(column.text()), channelOf(table, column), kind));
+                keys.add(new KeyColumn(fold(column.text()), ruleNameOf(table, column), kind));
             }
         }
         return new Relation(
                 fold(table.schema()),
                 fold(table.name()),
-                new FollowedSchema.Table(channelOf(table, null), keys),
+                new FollowedSchema.Table(ruleNameOf(table, null), keys),
                 null,
                 null);
     }
