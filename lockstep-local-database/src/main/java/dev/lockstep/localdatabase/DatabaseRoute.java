@@ -39,6 +39,15 @@ public final class DatabaseRoute {
         forwarder.setHeld(false);
     }
 
+    /**
+     * Holds every byte of one connection for good, as a firewall does that has forgotten it.
+     *
+     * @param clientPort the connection's client port as the server reports it
+     */
+    public void cutConnection(int clientPort) {
+        forwarder.drop(clientPort);
+    }
+
     /** Keeps leading to the present primary after a switchover, as a cached DNS answer does. No effect behind Pgpool-II. */
     public void stay() {
         pinnedPort = currentPort.getAsInt();

@@ -17,6 +17,9 @@ final class TcpForwarder implements AutoCloseable {
     private final ServerSocket listener;
     private final IntSupplier targetPort;
     private final Set<Socket> clients = ConcurrentHashMap.newKeySet();
+    /** The local ports of the connections to the server that are held for good. */
+    private final Set<Integer> dropped = ConcurrentHashMap.newKeySet();
+
     private volatile boolean rejecting;
     private boolean held;
 
@@ -55,8 +58,13 @@ final class TcpForwarder implements AutoCloseable {
         notifyAll();
     }
 
-    private synchronized void awaitRelease() throws InterruptedException {
-        while (held) {
+    /** Forwards nothing more of the connection that the server sees from this port. */
+    void drop(int localPort) {
+        dropped.add(localPort);
+    }
+
+    private synchronized void awaitRelease(int localPort) throws InterruptedException {
+        while (held || dropped.contains(localPort)) {
             wait();
         }
     }
@@ -82,8 +90,9 @@ final class TcpForwarder implements AutoCloseable {
             server.connect(ServerWorkspace.loopback(targetPort.getAsInt()));
             server.setTcpNoDelay(true);
             client.setTcpNoDelay(true);
-            inBackground(() -> copy(client, server));
-            copy(server, client);
+            int localPort = server.getLocalPort();
+            inBackground(() -> copy(client, server, localPort));
+            copy(server, client, localPort);
         } catch (IOException e) {
             // the server is down, and the client sees its connection close
         } finally {
@@ -91,12 +100,12 @@ final class TcpForwarder implements AutoCloseable {
         }
     }
 
-    private void copy(Socket from, Socket to) {
+    private void copy(Socket from, Socket to, int localPort) {
         byte[] buffer = new byte[BUFFER_BYTES];
         try (to) {
             while (true) {
                 int read = from.getInputStream().read(buffer);
-                awaitRelease();
+                awaitRelease(localPort);
                 if (read < 0) {
                     return;
                 }
@@ -118,6 +127,7 @@ final class TcpForwarder implements AutoCloseable {
     /** Open connections end with their servers. */
     @Override
     public void close() {
+        dropped.clear();
         setHeld(false);
         try {
             listener.close();

@@ -338,6 +338,33 @@ class FollowSetUpIT {
         }
     }
 
+    /** The follower's other connection works, and the cache's bound is far longer than this test waits. */
+    @Test
+    void aLogConnectionWhosePathIsGoneIsOpenedAgain() throws SQLException {
+        try (DatabasePair pair =
+                IS_MYSQL ? DatabasePair.of(Path.of(TestDatabase.program())) : DatabasePair.postgresql()) {
+            TestDatabase database = new TestDatabase(pair.url());
+            FollowingPod.run(database, TABLE);
+            FollowingPod.publish(database, "t");
+            DatabaseRoute route = pair.route();
+            try (FollowingPod pod = new FollowingPod(redis.uri(), database.url);
+                    Connection connection = database.open()) {
+                pod.caches.followAs(route.url(), null, null);
+                ReadThrough<String, String> cache = pod.following("forgotten", "t(id)", ROW);
+                String port = Sql.queryString(
+                        connection,
+                        IS_MYSQL
+                                ? "select substring_index(host, ':', -1) from information_schema.processlist"
+                                        + " where command like 'Binlog Dump%' order by id desc limit 1"
+                                : "select client_port from pg_stat_replication order by backend_start desc limit 1");
+
+                route.cutConnection(Integer.parseInt(port));
+
+                FollowingPod.awaitNewProof(cache);
+            }
+        }
+    }
+
     @Test
     void noSlotStaysBehindAFollowerThatIsCutOffOrClosedWhileItWaits() throws SQLException {
         assumeFalse(IS_MYSQL, "only PostgreSQL has slots");

@@ -104,7 +104,10 @@ final class BinlogConnection {
             throws SQLException, InterruptedException, ExecutionException, TimeoutException {
         Socket socket = new Socket();
         resources.add(socket);
-        client.setSocketFactory(() -> socket);
+        client.setSocketFactory(() -> {
+            socket.setSoTimeout(LogResources.NETWORK_TIMEOUT_MILLIS); // an idle server sends heartbeats
+            return socket;
+        });
         client.setConnectTimeout(LogResources.NETWORK_TIMEOUT_MILLIS);
         client.setKeepAlive(false);
         client.setHeartbeatInterval(HEARTBEAT_MILLIS);

@@ -58,8 +58,8 @@ final class PostgresLog implements ChangeLog {
 
     private static final Pattern COUNTS_AS_STANDBY = Pattern.compile("(?i)\\*|" + APPLICATION_NAME);
 
-    private static final String SLOT_OVER_LIMIT =
-            "select 1 from pg_replication_slots where slot_name = ?::name and pg_current_wal_lsn() - restart_lsn > ?::numeric";
+    private static final String IS_SLOT_OVER_LIMIT =
+            "select coalesce(pg_current_wal_lsn() - restart_lsn > ?::numeric, false) from pg_replication_slots where slot_name = ?::name";
 
     private static final String OLDEST_WRITER = """
             select format('that of pid %s in the database %s', pid, datname), age(backend_xid)
@@ -273,7 +273,7 @@ final class PostgresLog implements ChangeLog {
             // An older driver.
         }
         PGReplicationStream stream = builder.start();
-        replication.setNetworkTimeout(Runnable::run, 0); // missing heartbeats reveal a dead connection
+        replication.setNetworkTimeout(Runnable::run, 0); // checkServer() reveals a dead connection
         return stream;
     }
 
@@ -296,16 +296,21 @@ final class PostgresLog implements ChangeLog {
         }
     }
 
-    /** Throws if following harms the server: the follower counts as a standby, or its slot retains too much WAL. */
+    /**
+     * Throws if following harms the server: the follower counts as a standby, or its slot retains too much WAL. Also throws if the slot is
+     * gone, since the server's close may never arrive.
+     */
     private void checkServer() throws SQLException {
         SetUpProblems problems = new SetUpProblems();
         checkStandbys(problems);
         problems.throwIfFatal();
         long maxBytes = factory.maxSlotWalBytes().getAsLong();
-        if (!queries()
-                .queryAll(SLOT_OVER_LIMIT, slotName, Long.toString(maxBytes))
-                .isEmpty()) {
-
+        boolean hadSlot = streaming;
+        List<Row> slot = queries().queryAll(IS_SLOT_OVER_LIMIT, Long.toString(maxBytes), slotName);
+        if (hadSlot && slot.isEmpty()) {
+            throw new SQLException("The server has closed the follower's replication connection");
+        }
+        if (!slot.isEmpty() && slot.get(0).isTrue(0)) {
             throw new OpenTransactionException(
                     "The follower has given up its replication slot, which retained more than the limit of "
                             + (maxBytes >> 20)
