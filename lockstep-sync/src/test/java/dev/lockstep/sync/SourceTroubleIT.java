@@ -2,19 +2,22 @@ package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.local.LinkConnection;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.server.PsyncName;
 import dev.lockstep.sync.internal.source.SourceSettings;
+import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Sources with libraries of functions, and sources that are frozen. */
+/** Sources with libraries of functions, and servers that are frozen or cut off. */
 @Tag("long")
 class SourceTroubleIT {
 
@@ -24,7 +27,12 @@ class SourceTroubleIT {
     Path spool;
 
     private Sync start(LocalDeployment source, LocalDeployment target) throws InterruptedException {
-        return Copies.inStep(Copies.between(source, target, spool), BOUND);
+        return start(source.uri(), target.uri());
+    }
+
+    private Sync start(String source, String target) throws InterruptedException {
+        return Copies.inStep(
+                Sync.from(Deployment.parse(source)).to(Deployment.parse(target)).spool(spool), BOUND);
     }
 
     private static void load(LocalDeployment deployment, String library, String function) {
@@ -59,6 +67,47 @@ class SourceTroubleIT {
 
     private static String libraries(LocalDeployment deployment) {
         return Contents.of(deployment, 1, 0).get("functions");
+    }
+
+    /** The node answers new connections, as behind a firewall that has forgotten the old ones. */
+    @Test
+    void aStreamThatHasStoppedIsOpenedAgain() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().links(true).start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                Sync sync = start(source.uri() + "?keepAliveTimeout=2s", target.uri())) {
+            source.clientLink(source.primary()).connections().forEach(LinkConnection::hold);
+            source.primary().command("SET", "key", "value");
+
+            Awaitility.await()
+                    .atMost(SourceSettings.of("", false, System::currentTimeMillis, PsyncName.DEFAULT)
+                            .idleTimeout()
+                            .dividedBy(2))
+                    .until(() -> target.primary().command("GET", "key") != null);
+            assertThat(sync.progress().lanes()).hasSize(1);
+        }
+    }
+
+    /** The old primary closes no connection, as after a power loss, and the timeout is too long to help. */
+    @Test
+    void aFailoverOfTheTargetEndsTheWaitForItsOldPrimary() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.sentinel().start();
+                Sync sync = start(source.uri(), target.uri().replace("#", "?timeout=1h#"))) {
+            LocalServer old = target.primary();
+            List<LocalServer> replicas = target.replicas();
+            old.pause();
+            try {
+                source.primary().command("SET", "key", "value");
+
+                Awaitility.await()
+                        .atMost(BOUND)
+                        .ignoreExceptions()
+                        .until(() -> replicas.stream().anyMatch(each -> each.command("GET", "key") != null));
+            } finally {
+                old.resume();
+            }
+            assertThat(sync.progress().lanes()).hasSize(1);
+        }
     }
 
     /** It closes no connection, and is not waited for as long as one that has nothing to say. */

@@ -42,12 +42,15 @@ public final class ServerAccess implements AutoCloseable {
 
     private final Deployment deployment;
     private final TopologyWatcher watcher;
+    private final OpenLinks links;
     private final EventLoops loops;
     private final Runnable closer;
 
-    private ServerAccess(Deployment deployment, TopologyWatcher watcher, EventLoops loops, Runnable closer) {
+    private ServerAccess(
+            Deployment deployment, TopologyWatcher watcher, OpenLinks links, EventLoops loops, Runnable closer) {
         this.deployment = deployment;
         this.watcher = watcher;
+        this.links = links;
         this.loops = loops;
         this.closer = closer;
     }
@@ -64,7 +67,9 @@ public final class ServerAccess implements AutoCloseable {
         if (deployment.mode() == Deployment.Mode.STANDALONE) {
             watcher.addListener(new OutdatedUriWarner(deployment.seeds()));
         }
-        return onNewLoops(deployment, watcher, threadName, watcher::close);
+        OpenLinks links = new OpenLinks();
+        watcher.addListener(links);
+        return onNewLoops(deployment, watcher, links, threadName, watcher::close);
     }
 
     /**
@@ -72,14 +77,14 @@ public final class ServerAccess implements AutoCloseable {
      * it.
      */
     public ServerAccess withOwnLoops(String threadName) {
-        return onNewLoops(deployment, watcher, threadName, () -> {});
+        return onNewLoops(deployment, watcher, links, threadName, () -> {});
     }
 
     private static ServerAccess onNewLoops(
-            Deployment deployment, TopologyWatcher watcher, String threadName, Runnable alsoClose) {
+            Deployment deployment, TopologyWatcher watcher, OpenLinks links, String threadName, Runnable alsoClose) {
         EventLoops loops = new EventLoops(
                 threadName, Math.min(MAX_LOOPS, Runtime.getRuntime().availableProcessors()));
-        return new ServerAccess(deployment, watcher, loops, () -> {
+        return new ServerAccess(deployment, watcher, links, loops, () -> {
             loops.close();
             alsoClose.run();
         });
@@ -87,7 +92,7 @@ public final class ServerAccess implements AutoCloseable {
 
     /** Returns a view that uses the credentials, TLS settings and timeouts of {@code other}. It works until this instance is closed. */
     public ServerAccess withLoginOf(Deployment other) {
-        return new ServerAccess(other, watcher, loops, () -> {});
+        return new ServerAccess(other, watcher, links, loops, () -> {});
     }
 
     public Deployment deployment() {
@@ -222,7 +227,9 @@ public final class ServerAccess implements AutoCloseable {
      * {@link ServerLinkOpener#open}.
      */
     public CompletableFuture<ServerLink> openLink(NodeAddress node, String name, ServerLink.Listener listener) {
-        return opener().open(loops.forLink(), node, name, listener);
+        CompletableFuture<ServerLink> link = opener().open(loops.forLink(), node, name, listener);
+        CompletableFuture<Void> unused = link.thenAccept(links::add);
+        return link;
     }
 
     /**

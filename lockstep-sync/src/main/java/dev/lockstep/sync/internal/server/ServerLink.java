@@ -258,6 +258,10 @@ public final class ServerLink {
         channel.close();
     }
 
+    void whenClosed(Runnable action) {
+        channel.closeFuture().addListener(closed -> action.run());
+    }
+
     /** Runs an action on the event loop, at once if called there. Drops it if the loop has been shut down. */
     void runOnLoop(Runnable action) {
         if (loop.inEventLoop()) {

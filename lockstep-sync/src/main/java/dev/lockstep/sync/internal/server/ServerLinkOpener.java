@@ -30,6 +30,7 @@ import io.netty.resolver.AddressResolverGroup;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -56,6 +57,10 @@ public final class ServerLinkOpener {
     public static EventLoopGroup loops(String name, int threads) {
         return new DefaultEventLoopGroupProvider(threads, pool -> new DefaultThreadFactory(name, true))
                 .allocate(Transports.eventLoopGroupClass());
+    }
+
+    public Duration keepAliveTimeout() {
+        return deployment.keepAliveTimeout();
     }
 
     /** Builds a new context for each connection, as Lettuce does, so that renewed certificates are used. Null without TLS. */

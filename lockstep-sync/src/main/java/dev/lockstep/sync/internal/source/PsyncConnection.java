@@ -82,6 +82,9 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     private boolean streaming;
     private boolean hasReceived;
     private int silentTicks;
+    /** The silent ticks in which the node had data to send. */
+    private int starvedTicks;
+
     private int ticksDetached;
     private boolean saveFailed;
     /**
@@ -448,6 +451,15 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         long millis = settings.ackInterval().multipliedBy(silentTicks).toMillis();
         if (millis >= settings.idleTimeout().toMillis()) {
             return settings.idleTimeout().toMillis() + " ms";
+        }
+        // The ACKs suspend TCP keepalive, and without epoll the kernel retransmits them for minutes.
+        boolean starved = silentTicks > 0
+                && streaming
+                && owner.nodes().isAhead(node, generation().endOffset());
+        starvedTicks = starved ? starvedTicks + 1 : 0;
+        if (starvedTicks >= MIN_SILENT_TICKS
+                && settings.ackInterval().multipliedBy(starvedTicks).compareTo(owner.keepAliveTimeout()) >= 0) {
+            return millis + " ms, although it has new data";
         }
         // A frozen server closes no connection. A healthy one may be silent for repl-ping-replica-period, 10 s.
         return silentTicks >= MIN_SILENT_TICKS && !owner.nodes().isReachable(node)

@@ -12,6 +12,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.InfoText;
 import io.netty.channel.EventLoop;
 import io.netty.util.concurrent.Future;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -44,6 +45,11 @@ public final class PsyncSource implements AutoCloseable {
         /** Whether a node answers other connections. */
         default boolean isReachable(NodeAddress node) {
             return true;
+        }
+
+        /** Whether a node reports to other connections that its replication stream goes beyond this offset. */
+        default boolean isAhead(NodeAddress node, long offset) {
+            return false;
         }
 
         /** Whether the shard has a primary, and the node is neither that nor its replica. */
@@ -135,6 +141,10 @@ public final class PsyncSource implements AutoCloseable {
 
     void setState(SourceState next) {
         state = next;
+    }
+
+    Duration keepAliveTimeout() {
+        return opener.keepAliveTimeout();
     }
 
     NodeSelector nodes() {

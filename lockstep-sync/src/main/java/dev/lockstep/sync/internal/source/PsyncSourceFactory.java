@@ -15,6 +15,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Creates the PSYNC client of each source shard, which writes the shard's replication data to a spool on disk. Thread-safe. */
@@ -65,6 +66,15 @@ public final class PsyncSourceFactory {
                                 .nodeToReplicate(withoutReplicas(shard, avoided))
                                 .orElseThrow(() ->
                                         new OperatorNeededException(ShardNodes.whyNoneToReplicate(List.of(shard))));
+            }
+
+            @Override
+            public boolean isAhead(NodeAddress node, long offset) {
+                return source.shards().stream()
+                        .flatMap(shard -> shard.nodes())
+                        .filter(known -> known.address().equals(node))
+                        .flatMap(known -> Stream.ofNullable(known.position()))
+                        .anyMatch(position -> position.offset() > offset);
             }
 
             @Override
