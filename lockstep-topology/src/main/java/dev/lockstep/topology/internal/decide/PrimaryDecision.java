@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param accepted the primary from now on
  * @param changeReason why another node was accepted, for the log; null if none was
- * @param revertsToReplacedPrimary whether a primary that has restarted, or that a failover had replaced, is accepted again
+ * @param revertsToReplacedPrimary whether a primary that a failover had replaced is accepted again
  */
 public record PrimaryDecision(
         AcceptedPrimary accepted, @Nullable String changeReason, boolean revertsToReplacedPrimary) {
@@ -98,7 +98,7 @@ public record PrimaryDecision(
         boolean graceExpired = nowNanos - previous.verifiedAtNanos() >= GRACE_PERIOD_NANOS;
         // Rule 2, second part: no successor has appeared in time, so the stale primary is accepted after all.
         if (graceExpired && stale) {
-            return revertTo(previous.primary(), previous.epoch(), observations, nowNanos);
+            return acceptStale(previous.primary(), previous, observations, nowNanos);
         }
         // Rule 3d.
         if (graceExpired && majority != null && !majority.primary().equals(previous.primary())) {
@@ -213,7 +213,7 @@ public record PrimaryDecision(
                 if (!(followsReplacedPrimary || unrelated)
                         || nowNanos - previous.verifiedAtNanos() >= GRACE_PERIOD_NANOS) {
                     return followsReplacedPrimary
-                            ? revertTo(followed.address(), previous.epoch(), observations, nowNanos)
+                            ? acceptStale(followed.address(), previous, observations, nowNanos)
                             : accept(
                                     followed.address(),
                                     previous.epoch(),
@@ -321,11 +321,16 @@ public record PrimaryDecision(
         return named != null && named.isReachablePrimary() ? historyOf(named) : null;
     }
 
-    private static PrimaryDecision revertTo(
-            NodeAddress replaced, long epoch, ShardObservations observations, long nowNanos) {
-        String reason = "its history does not continue that of the last primary, which has been gone for 10 s";
+    /** Only an ancestor provably lacks writes. A server gets an unrelated history at each restart, even if it loads all its data. */
+    private static PrimaryDecision acceptStale(
+            NodeAddress node, AcceptedPrimary previous, ShardObservations observations, long nowNanos) {
+        String history = historyOf(Objects.requireNonNull(observations.node(node)));
+        boolean replaced = observations.histories().isDescendant(previous.history(), history);
+        String reason = replaced
+                ? "its successor has been gone for 10 s"
+                : "it has restarted, or another server has taken its address";
         return new PrimaryDecision(
-                accept(replaced, epoch, observations, nowNanos, reason).accepted(), reason, true);
+                accept(node, previous.epoch(), observations, nowNanos, reason).accepted(), reason, replaced);
     }
 
     private static PrimaryDecision accept(

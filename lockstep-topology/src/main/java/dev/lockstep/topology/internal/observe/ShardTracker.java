@@ -290,10 +290,12 @@ final class ShardTracker {
             LOG.info("Shard {}: the primary is {}", name, after.primary());
         } else if (decision.revertsToReplacedPrimary()) {
             LOG.warn(
-                    "Shard {}: calls go to {} again, although {}. It has restarted, or a failover had replaced it, so it may lack writes",
+                    "Shard {}: calls go to {} again, since {}. A failover had replaced it, so it lacks the writes since then",
                     name,
                     after.primary(),
                     decision.changeReason());
+        } else if (decision.changeReason() != null && Objects.equals(after.primary(), before.primary())) {
+            LOG.info("Shard {}: {} is the primary again: {}", name, after.primary(), decision.changeReason());
         } else if (decision.changeReason() != null) {
             LOG.info(
                     "Shard {}: {} is the primary now, and no longer {}: {}",
@@ -311,7 +313,7 @@ final class ShardTracker {
     private String demotionReason() {
         NodeProbe probe = members.get(accepted.primary());
         return probe != null && probe.state().hasPrimaryRole()
-                ? "leads to a primary that a failover has replaced"
+                ? "leads to a primary that does not continue the last one's history"
                 : "says that it is a replica now";
     }
 
