@@ -7,7 +7,9 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import io.lettuce.core.ClientOptions;
+import io.lettuce.core.SslOptions;
 import io.lettuce.core.TimeoutOptions;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -115,6 +117,39 @@ class FactoryReplacerIT {
                                 "timeoutOptions",
                                 "commandTimeout",
                                 "lockstep.key-timeout"));
+    }
+
+    @Tag("long")
+    @Test
+    void theClientCertificateIsSentWithoutPeerVerification() {
+        try (LocalDeployment redis = LocalRedis.standalone().tls(true).start()) {
+            redis.primary().command("CONFIG", "SET", "tls-auth-clients", "yes");
+            Path certificate = redis.caFile().resolveSibling("server.crt");
+            SslOptions identity = SslOptions.builder()
+                    .keyManager(
+                            certificate.toFile(),
+                            certificate.resolveSibling("server.key").toFile(),
+                            null)
+                    .build();
+            var unverified = LettuceClientConfiguration.builder()
+                    .clientOptions(ClientOptions.builder().sslOptions(identity).build())
+                    .useSsl()
+                    .disablePeerVerification()
+                    .build();
+            var server = new RedisStandaloneConfiguration(
+                    "127.0.0.1", redis.primary().port());
+            Applications.runner()
+                    .withBean(LettuceConnectionFactory.class, () -> new LettuceConnectionFactory(server, unverified))
+                    .run(application -> {
+                        assertThat(application.getBean(LettuceConnectionFactory.class))
+                                .isInstanceOf(LockstepConnectionFactory.class);
+                        assertThat(application
+                                        .getBean(StringRedisTemplate.class)
+                                        .opsForValue()
+                                        .increment("a"))
+                                .isEqualTo(1);
+                    });
+        }
     }
 
     @Test

@@ -12,7 +12,9 @@ import io.lettuce.core.SocketOptions;
 import io.lettuce.core.SslOptions;
 import io.lettuce.core.SslVerifyMode;
 import io.netty.handler.ssl.JdkSslContext;
-import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.SslContextBuilder;
+import io.netty.handler.ssl.SslProvider;
+import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
@@ -185,14 +187,14 @@ public final class FactoryDeployment {
                             + " Remove startTls(), or set lockstep.enabled=false");
         }
         SslVerifyMode verify = verifyMode();
-        // No certificate files: trust and key material come from the SSLContext below.
-        builder.tls(new Tls(verify, null, null, null));
-        if (verify != SslVerifyMode.NONE) {
-            builder.sslContext(sslContext(clientConfiguration
-                    .getClientOptions()
-                    .map(ClientOptions::getSslOptions)
-                    .orElse(ClientOptions.DEFAULT_SSL_OPTIONS)));
-        }
+        SslOptions options = clientConfiguration
+                .getClientOptions()
+                .map(ClientOptions::getSslOptions)
+                .orElse(ClientOptions.DEFAULT_SSL_OPTIONS);
+        // The context has the client's certificate and decides whom to trust. The mode only adds the check of the host
+        // name.
+        builder.tls(new Tls(verify == SslVerifyMode.FULL ? SslVerifyMode.FULL : SslVerifyMode.CA, null, null, null));
+        builder.sslContext(sslContext(options, verify));
     }
 
     @SuppressWarnings("deprecation") // Spring Data Redis 3.3 has only isVerifyPeer()
@@ -205,14 +207,17 @@ public final class FactoryDeployment {
     }
 
     /** The TLS context from the options that Spring made of an {@code SslBundle}. */
-    private static SSLContext sslContext(SslOptions options) {
+    private static SSLContext sslContext(SslOptions options, SslVerifyMode verify) {
         if (!ObjectUtils.isEmpty(options.getProtocols()) || !ObjectUtils.isEmpty(options.getCipherSuites())) {
             log.warn("Lockstep ignores the ciphers and protocols of the SSL bundle, and uses those that"
                     + " the JVM allows");
         }
         try {
-            SslContext nettyContext = options.createSslContextBuilder().build();
-            if (nettyContext instanceof JdkSslContext jdk) {
+            SslContextBuilder builder = options.createSslContextBuilder();
+            if (verify == SslVerifyMode.NONE) {
+                builder.sslProvider(SslProvider.JDK).trustManager(InsecureTrustManagerFactory.INSTANCE);
+            }
+            if (builder.build() instanceof JdkSslContext jdk) {
                 return jdk.context();
             }
         } catch (IOException | GeneralSecurityException e) {
