@@ -104,7 +104,7 @@ final class ClientRuntime {
                 new TopologySource.WatcherAdapter(watcher),
                 listeners);
         core = coreFactory.apply(environment);
-        pubSubs = new PubSubConnections(watcher.deployment(), resources, scheduler, core.routes);
+        pubSubs = new PubSubConnections(watcher.deployment(), resources, core);
         initialized = true;
         watcher.addListener((before, after) -> onTopologyChanged(after));
         onTopologyChanged(watcher.current());

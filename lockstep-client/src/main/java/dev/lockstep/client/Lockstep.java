@@ -191,8 +191,8 @@ public final class Lockstep implements AutoCloseable {
     /**
      * Opens a Pub/Sub connection, which the caller must close. After a failover, it subscribes to its channels and patterns on the new
      * primary. Messages published in between are lost, as always with Redis Pub/Sub. In a Redis Cluster, it receives the keyspace
-     * notifications (channels that begin with {@code __keyspace@} or {@code __keyevent@}) of every primary. After {@link
-     * Builder#connectLater()}, this waits for the first primary as long as a call would.
+     * notifications (channels that begin with {@code __keyspace@} or {@code __keyevent@}) of every primary. Without a primary,
+     * this waits as long as a call would.
      */
     public StatefulRedisPubSubConnection<String, String> pubSub() {
         return pubSub(StringCodec.UTF8);

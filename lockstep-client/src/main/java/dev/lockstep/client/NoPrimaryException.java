@@ -6,4 +6,9 @@ public final class NoPrimaryException extends NotSentException {
     public NoPrimaryException(String message) {
         super(message);
     }
+
+    /** @param cause why the last attempt to connect has failed */
+    public NoPrimaryException(String message, Throwable cause) {
+        super(message, cause);
+    }
 }

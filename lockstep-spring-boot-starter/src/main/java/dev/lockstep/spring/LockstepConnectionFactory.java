@@ -399,8 +399,10 @@ public class LockstepConnectionFactory extends FactorySettings {
                 return CompletableFuture.completedFuture(type)
                         .thenComposeAsync(this::openOrWait, Schedulers.boundedElastic()::schedule);
             }
-            primaryAwaiter.awaitBriefly(); // if Redis is up, subscribe before startup continues
-            return openOrWait(type);
+            // If Redis is up, subscribe before startup continues.
+            return primaryAwaiter.awaitBriefly()
+                    ? openOrWait(type)
+                    : primaryAwaiter.whenAvailable().thenCompose(ignored -> openOrWait(type));
         }
 
         private <T extends StatefulConnection<?, ?>> CompletionStage<T> openOrWait(Class<T> type) {

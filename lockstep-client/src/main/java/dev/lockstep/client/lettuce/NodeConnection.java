@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -160,6 +161,12 @@ public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], by
         onLoss = null;
         if (hook != null) {
             hook.run();
+        }
+        // Lettuce's client keeps a connection until it is closed. First it must fail the unanswered commands.
+        try {
+            execute(this::drop);
+        } catch (RejectedExecutionException | IllegalStateException shutDownOrNeverActive) {
+            // the client closes it
         }
     }
 }

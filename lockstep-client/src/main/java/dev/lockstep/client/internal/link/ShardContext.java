@@ -51,6 +51,10 @@ public final class ShardContext {
         this.history = new ShardHistory(name, topology.histories());
     }
 
+    long keepAliveTimeoutNanos() {
+        return environment.deployment().keepAliveTimeout().toNanos();
+    }
+
     public String name() {
         return history.name();
     }

@@ -124,6 +124,10 @@ public final class ExclusiveDispatcher implements Dispatcher {
                 skip();
                 failDiscarded(this, committedTransaction, sendFailure);
             } else if (call.markSent(link.address())) {
+                // Behind an unanswered command, the PING might have to wait as well.
+                if (transaction == null && unanswered.get() == 1 && call.traits.blocks(call.request)) {
+                    batch.accept(link.newDeliveryPing());
+                }
                 batch.accept(newAttempt(link));
                 if (link.hasReplicationInfo() && transaction == null) {
                     classify(this, batch);

@@ -4,11 +4,14 @@ import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.client.internal.link.ReachedServer;
 import dev.lockstep.client.internal.route.RoutingTable;
 import dev.lockstep.client.internal.route.ShardRoute;
+import dev.lockstep.client.internal.runtime.Backoff;
 import dev.lockstep.client.internal.runtime.Scheduler;
 import dev.lockstep.client.lettuce.FollowingPubSub;
 import dev.lockstep.client.lettuce.PubSubClient;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.PollBudget;
 import io.lettuce.core.ClientOptions;
@@ -31,6 +34,7 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import reactor.core.scheduler.NonBlocking;
 
 /**
  * Opens the client's Pub/Sub connections, and moves each to the current primary of its slot's shard, or of any one shard if it has no slot.
@@ -52,8 +56,10 @@ public final class PubSubConnections {
     private static final long MAX_RECONNECT_WAIT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private static final int MAX_WRONG_SERVER_RETRIES = 20;
+    private static final Backoff RETRY_BACKOFF = new Backoff(20, 500, TimeUnit.MILLISECONDS);
 
     private volatile Deployment deployment;
+    private final ClientCore core;
     private final Scheduler scheduler;
     private final PubSubClient client;
     private final RoutingTable routes;
@@ -117,11 +123,11 @@ public final class PubSubConnections {
         }
     }
 
-    public PubSubConnections(
-            Deployment deployment, ClientResources resources, Scheduler scheduler, RoutingTable routes) {
+    public PubSubConnections(Deployment deployment, ClientResources resources, ClientCore core) {
         this.deployment = deployment;
-        this.scheduler = scheduler;
-        this.routes = routes;
+        this.core = core;
+        this.scheduler = core.environment.scheduler();
+        this.routes = core.routes;
         // differs between processes, which spreads them over the shards
         this.preferredShard = new AtomicInteger(Long.hashCode(scheduler.nowNanos()));
 
@@ -193,8 +199,6 @@ public final class PubSubConnections {
      */
     private <K, V> FollowingPubSub<K, V> connect(RedisCodec<K, V> codec, int slot, RedisURI uri, ShardRoute shard) {
         long timeoutNanos = deployment.connectTimeout().toNanos();
-        // serverId() is null until the shard's command connection has reached a primary.
-        scheduler.await(whenTrue(() -> shard.primary.serverId() != null, timeoutNanos), timeoutNanos);
         for (int retries = 0; ; retries++) {
             FollowingPubSub<K, V> connection = client.connect(codec, uri);
             CompletableFuture<ReachedServer> reachedServer = identifyServer(connection, uri);
@@ -221,28 +225,61 @@ public final class PubSubConnections {
         return open(codec, ANY_SLOT);
     }
 
-    /** Opens a connection for the shard channels of one slot. */
+    /** Opens a connection for the shard channels of one slot. Waits for a primary as a call does, except on an event loop. */
     public <K, V> StatefulRedisPubSubConnection<K, V> open(RedisCodec<K, V> codec, int slot) {
-        ShardRoute shard;
-        if (routes.isClosed()) {
-            shard = null;
-        } else if (slot == ANY_SLOT) {
-            shard = routes.anyShard(preferredShard.get());
-        } else {
-            shard = routes.owner(slot);
-        }
-        NodeAddress address = shard == null ? null : shard.primary.target();
-        if (shard == null || address == null) {
-            throw new NoPrimaryException("No connection for messages was opened: "
-                    + (routes.isClosed() ? "this Lockstep is closed" : "there is no primary"));
-        }
+        long timeoutNanos = core.policy.timeoutNanos();
+        long deadlineNanos = scheduler.nowNanos() + timeoutNanos;
+        // This future completes only if the thread is rejected because of maxWaitingThreads.
+        CompletableFuture<?> rejection = core.registerWaitingThread(Math.max(0, slot), null);
         try {
-            return connect(codec, slot, deployment.dataNode(address), shard);
-        } catch (RedisException e) {
-            preferredShard.incrementAndGet();
-            throw new NoPrimaryException(
-                    "No connection for messages was opened to the primary " + address + ": " + e.getMessage());
+            RedisException lastFailure = null;
+            for (int attempts = 0; !routes.isClosed(); attempts++) {
+                ShardRoute shard = slot == ANY_SLOT ? routes.anyShard(preferredShard.get()) : routes.owner(slot);
+                NodeAddress address = shard == null ? null : awaitAddress(shard, deadlineNanos);
+                if (shard != null && address != null) {
+                    try {
+                        return connect(codec, slot, deployment.dataNode(address), shard);
+                    } catch (RedisException e) {
+                        lastFailure = e;
+                        shard.context.requestProbe(address, "no connection for messages");
+                    }
+                }
+                preferredShard.incrementAndGet();
+                long leftNanos = deadlineNanos - scheduler.nowNanos();
+                if (leftNanos <= 0 || rejection.isDone() || !mayWait() || isLoginRefused(lastFailure)) {
+                    throw notOpened(shard, lastFailure);
+                }
+                scheduler.await(rejection, Math.min(leftNanos, RETRY_BACKOFF.delayNanos(attempts)));
+            }
+            throw new NoPrimaryException("No connection for messages was opened: this Lockstep is closed");
+        } finally {
+            rejection.cancel(false);
         }
+    }
+
+    /** Gives the shard's command connection a moment to reach a primary, since that decides which server is the right one. */
+    private @Nullable NodeAddress awaitAddress(ShardRoute shard, long deadlineNanos) {
+        long waitNanos = Math.min(deployment.connectTimeout().toNanos(), deadlineNanos - scheduler.nowNanos());
+        scheduler.await(whenTrue(() -> shard.primary.serverId() != null, waitNanos), waitNanos);
+        return shard.primary.target();
+    }
+
+    private static boolean mayWait() {
+        Thread caller = Thread.currentThread();
+        return !caller.isInterrupted() && !(caller instanceof FastThreadLocalThread || caller instanceof NonBlocking);
+    }
+
+    private static boolean isLoginRefused(@Nullable RedisException failure) {
+        ErrorCode code = failure == null ? ErrorCode.OTHER : ErrorCode.of(String.valueOf(ErrorReplies.of(failure)));
+        return code == ErrorCode.WRONGPASS || code == ErrorCode.NOAUTH || code == ErrorCode.NOPERM;
+    }
+
+    private static NoPrimaryException notOpened(@Nullable ShardRoute shard, @Nullable RedisException failure) {
+        String message = "No connection for messages was opened: ";
+        if (failure == null) {
+            return new NoPrimaryException(message + (shard == null ? "there is no primary" : shard.waitReason()));
+        }
+        return new NoPrimaryException(message + failure.getMessage() + ": " + Causes.rootMessage(failure), failure);
     }
 
     /** Handles migrated shard channels, and keyspace notifications from other shards. */

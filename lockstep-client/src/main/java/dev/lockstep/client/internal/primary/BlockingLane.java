@@ -8,6 +8,7 @@ import dev.lockstep.client.internal.command.Redirect;
 import dev.lockstep.client.internal.history.PositionMark;
 import dev.lockstep.client.internal.link.Attempt;
 import dev.lockstep.client.internal.link.CallRouter;
+import dev.lockstep.client.internal.link.DeliveryCheck;
 import dev.lockstep.client.internal.link.LinkOpener;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ShardContext;
@@ -217,10 +218,14 @@ public final class BlockingLane implements CallDestination {
     /** Handles a link that carries one call at a time. */
     private final class BlockingHandler implements NodeLink.Handler {
 
+        private final DeliveryCheck delivery = new DeliveryCheck(shard);
+
         @Override
         public void beforeWrite(List<Attempt> batch, NodeLink link, long nowNanos) {
             if (batch.isEmpty()) {
                 release(link); // the call has ended before it was written
+            } else if (batch.get(0).call != null) {
+                batch.add(0, new Attempt(delivery.newPing(nowNanos), link, pong -> delivery.onReply(pong.error())));
             }
         }
 
@@ -268,6 +273,9 @@ public final class BlockingLane implements CallDestination {
         public void onUnresponsive(NodeLink link, long durationNanos) {
             // A long wait is normal here. But after the call's timeout, the command must not pop anything.
             closeIfAbandoned(link);
+            if (delivery.hasFailed(link.address)) {
+                link.close();
+            }
         }
 
         @Override

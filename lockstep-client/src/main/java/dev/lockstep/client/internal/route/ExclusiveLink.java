@@ -1,10 +1,13 @@
 package dev.lockstep.client.internal.route;
 
+import dev.lockstep.client.internal.link.DeliveryCheck;
 import dev.lockstep.client.internal.link.LinkIdentity;
 import dev.lockstep.client.internal.link.LinkOpener;
 import dev.lockstep.client.internal.link.ReachedServer;
 import dev.lockstep.client.internal.runtime.Connection;
 import dev.lockstep.topology.NodeAddress;
+import io.lettuce.core.protocol.AsyncCommand;
+import io.lettuce.core.protocol.RedisCommand;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -37,6 +40,7 @@ public final class ExclusiveLink {
     /** Identifies the credentials with which it has logged in. */
     public final String loginId;
 
+    private final DeliveryCheck delivery;
     private final AtomicBoolean timerRunning = new AtomicBoolean();
     private volatile @Nullable Borrower borrower;
     private volatile boolean closed;
@@ -47,6 +51,7 @@ public final class ExclusiveLink {
         this.reachedServer = handshake.reachedServer();
         this.identity = handshake.toIdentity(serverId);
         this.loginId = loginId;
+        this.delivery = new DeliveryCheck(shard.context);
         shard.exclusives.add(this);
         execute(() -> connection.onLoss(this::onDisconnected));
     }
@@ -92,6 +97,23 @@ public final class ExclusiveLink {
                         timerRunning.set(false);
                         notifyBorrower(Borrower::onTimer);
                     }));
+        }
+    }
+
+    /** The PING to write before a blocking command; see {@link DeliveryCheck}. Runs on the event loop. */
+    public RedisCommand<?, ?, ?> newDeliveryPing() {
+        var ping = new AsyncCommand<>(delivery.newPing(shard.context.scheduler.nowNanos()));
+        ping.whenComplete((reply, failure) -> delivery.onReply(ping.getError()));
+        return ping;
+    }
+
+    void checkDelivery() {
+        if (borrower != null) {
+            execute(() -> {
+                if (delivery.hasFailed(address())) {
+                    close();
+                }
+            });
         }
     }
 

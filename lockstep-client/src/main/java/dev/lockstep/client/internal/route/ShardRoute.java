@@ -471,6 +471,7 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         history.migratedKeys.evictExpired(context.scheduler.nowNanos());
         idleExclusives.evictExpired(context.scheduler.nowNanos());
         pingIfFailingProbes();
+        exclusives.forEach(ExclusiveLink::checkDelivery);
         if (++ticks % TICKS_PER_KEEP_ALIVE == 0) {
             primary.ping();
             exclusives.forEach(ExclusiveLink::keepAlive);
