@@ -66,6 +66,7 @@ public class LentClient extends RedisClient {
 
     /** @deprecated use {@link #applyTimeouts} */
     @Deprecated
+    @SuppressWarnings("InlineMeSuggester") // there are no outside callers to rewrite
     public void allowSlowHandshakes(Deployment deployment) {
         applyTimeouts(deployment);
     }
