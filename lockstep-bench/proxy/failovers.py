@@ -7,6 +7,7 @@ import sys
 import threading
 import time
 from collections import defaultdict
+from itertools import pairwise
 
 import redis
 from testbed import HERE, HOST, LOCKSTEP, NO_RETRY, Testbed, client, table, until
@@ -85,7 +86,7 @@ def run(fault, class_path, figures):
             measured = {
                 ERRORS: sum(not ok for _, ok, _ in made),
                 LOST: sum(ok and number not in stored for number, ok, _ in made),
-                PAUSE: None if hangs else round(max(after - before for before, after in zip(times, times[1:])), 1),
+                PAUSE: None if hangs else round(max(after - before for before, after in pairwise(times)), 1),
                 STRAY: stray.get(key),
             }
             for figure in SHOWN[fault]:
