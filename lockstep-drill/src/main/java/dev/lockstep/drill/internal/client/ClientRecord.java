@@ -74,7 +74,7 @@ record ClientRecord(
                 : owner.command("GET", key.name());
     }
 
-    private static long[] parseNumbers(Key key, @Nullable Object reply) {
+    static long[] parseNumbers(Key key, @Nullable Object reply) {
         if (reply instanceof List<?> elements) {
             return elements.stream()
                     .mapToLong(element -> WorkloadKeys.parseNumber(String.valueOf(element)))

@@ -58,6 +58,7 @@ final class LockstepAdapter implements ClientAdapter {
     private static final NearCacheSpec NEAR_CACHE_SPEC =
             NearCacheSpec.entries(40).lease(NEAR_CACHE_LEASE);
 
+    private final String name;
     private final Context context;
     private final Lockstep client;
     private final Map<Promise, String> unsupportedPromises;
@@ -67,6 +68,12 @@ final class LockstepAdapter implements ClientAdapter {
     private final List<ClientReports.ShardEmptied> emptiedShards = new CopyOnWriteArrayList<>();
 
     LockstepAdapter(Context context) {
+        this(context, "Lockstep");
+    }
+
+    /** @param name must differ between clients that share servers, because it is part of their keys */
+    LockstepAdapter(Context context, String name) {
+        this.name = name;
         this.context = context;
         this.client = Lockstep.builder(deployment(context.uris(), context.timeout()))
                 .listener(new LockstepListener() {
@@ -126,7 +133,7 @@ final class LockstepAdapter implements ClientAdapter {
 
     @Override
     public String name() {
-        return "Lockstep";
+        return name;
     }
 
     @Override

@@ -64,14 +64,28 @@ final class KeyspaceReader {
 
     static Map<String, KeyContent> readAll(CopySide side) {
         Map<String, KeyContent> contents = new TreeMap<>();
-        forEachDatabase(side, (connection, port, prefix) -> {
-            ScanCursor cursor = ScanCursor.INITIAL;
-            do {
-                KeyScanCursor<String> page = await(connection.async().scan(cursor, ScanArgs.Builder.limit(SCAN_COUNT)));
-                read(side, connection, page.getKeys().stream().distinct().toList(), prefix, contents);
-                cursor = page;
-            } while (!cursor.isFinished());
-        });
+        forEachDatabase(
+                side,
+                (connection, port, prefix) ->
+                        contents.putAll(readDatabase(connection, side.supportsExpireTime(), prefix)));
+        return contents;
+    }
+
+    /** Reads the connection's database, and puts the prefix before each key. */
+    static Map<String, KeyContent> readDatabase(
+            StatefulRedisConnection<String, String> connection, boolean supportsExpireTime, String prefix) {
+        Map<String, KeyContent> contents = new HashMap<>();
+        ScanCursor cursor = ScanCursor.INITIAL;
+        do {
+            KeyScanCursor<String> page = await(connection.async().scan(cursor, ScanArgs.Builder.limit(SCAN_COUNT)));
+            read(
+                    supportsExpireTime,
+                    connection,
+                    page.getKeys().stream().distinct().toList(),
+                    prefix,
+                    contents);
+            cursor = page;
+        } while (!cursor.isFinished());
         return contents;
     }
 
@@ -87,7 +101,7 @@ final class KeyspaceReader {
                     .filter(key -> key.startsWith(prefix))
                     .map(key -> key.substring(prefix.length()))
                     .toList();
-            read(side, connection, localKeys, prefix, contents);
+            read(side.supportsExpireTime(), connection, localKeys, prefix, contents);
         });
         return contents;
     }
@@ -135,7 +149,7 @@ final class KeyspaceReader {
     }
 
     private static void read(
-            CopySide side,
+            boolean supportsExpireTime,
             StatefulRedisConnection<String, String> connection,
             List<String> candidates,
             String prefix,
@@ -147,7 +161,7 @@ final class KeyspaceReader {
         List<CompletionStage<String>> types =
                 keys.stream().<CompletionStage<String>>map(node::type).toList();
         List<CompletionStage<Long>> expiries = keys.stream()
-                .<CompletionStage<Long>>map(key -> side.supportsExpireTime()
+                .<CompletionStage<Long>>map(key -> supportsExpireTime
                         ? node.pexpiretime(key)
                         : node.<Long>eval(EXPIRY_TIME_SCRIPT, ScriptOutputType.INTEGER, key))
                 .toList();

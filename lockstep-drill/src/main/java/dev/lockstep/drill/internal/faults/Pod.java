@@ -51,8 +51,13 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
 
     /** @param jars appended to the class path of this process */
     public Pod(int number, Class<P> program, List<Path> jars, String... options) {
+        this(number, LocalProcess.start(folder -> commandLine(program, jars, folder, options)));
+    }
+
+    /** @param process runs {@link PodMain}; closing the pod ends it */
+    public Pod(int number, LocalProcess process) {
         this.number = number;
-        this.process = LocalProcess.start(folder -> commandLine(program, jars, folder, options));
+        this.process = process;
         try {
             taskStream = new ObjectOutputStream(process.input());
         } catch (IOException e) {

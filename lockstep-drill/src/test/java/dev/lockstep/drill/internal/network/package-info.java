@@ -1,0 +1,8 @@
+/**
+ * A drill and a measurement with real packet faults, between hosts in network namespaces. {@code .ci/parts/network} starts both, because
+ * they need root and namespaces of their own. Start reading at {@code NetworkDrill}.
+ */
+@NullMarked
+package dev.lockstep.drill.internal.network;
+
+import org.jspecify.annotations.NullMarked;
