@@ -85,8 +85,14 @@ class OrderController implements ApplicationRunner {
     private CompletableFuture<String> deliver(String id, Runnable publish) {
         CompletableFuture<String> delivery = new CompletableFuture<>();
         undelivered.put(id, delivery);
-        publish.run();
-        return delivery.orTimeout(DELIVERY_TIMEOUT_SECONDS, TimeUnit.SECONDS);
+        try {
+            publish.run();
+        } catch (RuntimeException e) {
+            undelivered.remove(id);
+            throw e;
+        }
+        return delivery.orTimeout(DELIVERY_TIMEOUT_SECONDS, TimeUnit.SECONDS)
+                .whenComplete((result, failure) -> undelivered.remove(id));
     }
 
     private void delivered(@Nullable String id) {

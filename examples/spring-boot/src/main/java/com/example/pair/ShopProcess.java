@@ -31,6 +31,10 @@ final class ShopProcess implements AutoCloseable {
     private final CompletableFuture<String> port = new CompletableFuture<>();
 
     ShopProcess(Variant variant, List<String> properties) {
+        this(variant, properties, System.getProperty("java.class.path"));
+    }
+
+    ShopProcess(Variant variant, List<String> properties, String classPath) {
         this.variant = variant;
         this.process = LocalProcess.start(folder -> {
             List<String> command = new ArrayList<>(List.of(
@@ -40,7 +44,7 @@ final class ShopProcess implements AutoCloseable {
                     "-XX:-UsePerfData",
                     "-Djava.io.tmpdir=" + folder,
                     "-cp",
-                    System.getProperty("java.class.path"),
+                    classPath,
                     ShopApplication.class.getName(),
                     "--spring.config.name=pair",
                     "--spring.application.name=" + variant));
@@ -66,6 +70,10 @@ final class ShopProcess implements AutoCloseable {
         } catch (IOException e) {
             port.completeExceptionally(e);
         }
+    }
+
+    long pid() {
+        return process.pid();
     }
 
     /** Waits for the start, opens the sessions in order, and fills the cache. */
