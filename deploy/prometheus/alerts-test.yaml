@@ -306,3 +306,17 @@ tests:
         eval_time: 7m
         exp_samples:
           - {labels: '{alertname="LockstepProxyWithoutPrimary"}', value: 1}
+
+  - name: a proxy fires for a lasting risk, but not while a password is rotated
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_proxy_risk{job="proxy", instance="a", cause="login"}', values: 0 1 1 0 1x4}
+      - {series: 'lockstep_proxy_risk{job="proxy", instance="a", cause="sentinels"}', values: 0x8}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 7m
+        exp_samples:
+          - {labels: '{alertname="LockstepProxyAtRisk"}', value: 1}

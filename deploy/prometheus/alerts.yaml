@@ -108,6 +108,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.instance }}: the proxy reaches no primary. Its log says why.'
+      - alert: LockstepProxyAtRisk
+        expr: lockstep_proxy_risk == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }}: the proxy may fail at the next failover ({{ $labels.cause }}). Its log says why.'
 
   # One alert for each job, however many instances the application has.
   - name: lockstep-client

@@ -56,6 +56,7 @@
       <directory>../deploy/systemd</directory>
       <includes>
         <include>*.service</include>
+        <include>*.socket</include>
       </includes>
       <outputDirectory>lib/systemd/system</outputDirectory>
       <fileMode>0644</fileMode>

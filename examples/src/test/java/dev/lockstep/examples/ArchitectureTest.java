@@ -58,7 +58,7 @@ class ArchitectureTest {
             "watch",
             "Watch Http",
             "proxy",
-            "Relay Relays TlsContext",
+            "CertificateExpiry Relay Relays TlsContext",
             "topology nearcache sync drill doctor cli local",
             "TopologyWatcher ClientExecution CopyExecution DatabaseExecution CacheProgram Sync CutOverOrder VerifyRun Observation ServerInspector Deadline BytePump NodeProxy"
                     + " NameResolver ClientProgram Certificates PeriodicComparison WatcherLoop TopologyMonitor LoadReporter LoadRun ServerLinkOpener LoadProgress Backup BackupAgeOption VerifyCommand RestorePointArgument AcceptOption");

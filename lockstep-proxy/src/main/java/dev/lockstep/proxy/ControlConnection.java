@@ -1,6 +1,7 @@
 package dev.lockstep.proxy;
 
 import dev.lockstep.topology.NodeAddress;
+import io.lettuce.core.RedisCredentials;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -8,6 +9,7 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.ByteToMessageDecoder;
+import io.netty.handler.ssl.SslHandler;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.nio.charset.StandardCharsets;
@@ -18,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,6 +62,15 @@ final class ControlConnection {
         return reply;
     }
 
+    /** The reply is empty if there is no password. A server without a password answers with an error, but takes commands. */
+    CompletableFuture<String> logIn(RedisCredentials login) {
+        if (!login.hasPassword()) {
+            return CompletableFuture.completedFuture("");
+        }
+        String password = new String(login.getPassword());
+        return login.hasUsername() ? send("AUTH", login.getUsername(), password) : send("AUTH", password);
+    }
+
     private void write(CharSequence request, CompletableFuture<String> reply) {
         if (!connected.isSuccess()) {
             fail(connected.cause());
@@ -76,6 +88,13 @@ final class ControlConnection {
 
     SocketAddress remoteAddress() {
         return connected.channel().remoteAddress();
+    }
+
+    /** Null without TLS. */
+    @Nullable
+    SSLSession tlsSession() {
+        SslHandler tls = connected.channel().pipeline().get(SslHandler.class);
+        return tls == null ? null : tls.engine().getSession();
     }
 
     boolean isClosed() {

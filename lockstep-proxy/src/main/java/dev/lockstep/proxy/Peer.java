@@ -10,12 +10,17 @@ import io.netty.channel.EventLoop;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.ChannelOutputShutdownEvent;
 import io.netty.channel.socket.SocketChannel;
+import io.netty.handler.ssl.NotSslRecordException;
 import io.netty.handler.ssl.SslCloseCompletionEvent;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import io.netty.util.NetUtil;
 import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,6 +34,9 @@ final class Peer extends ChannelInboundHandlerAdapter {
     interface Listener {
         /** The socket is connected, and its TLS handshake is complete. */
         void onOpen(Peer peer);
+
+        /** The TLS handshake has failed, and the socket will close. */
+        void onHandshakeFailure(Peer peer, String reason);
 
         /** The listener must release the bytes. */
         void onBytes(Peer peer, ByteBuf bytes);
@@ -84,8 +92,13 @@ final class Peer extends ChannelInboundHandlerAdapter {
             if (handshake.isSuccess()) {
                 listener.onOpen(this);
             } else {
-                LOG.debug(
-                        "No TLS handshake with {}: {}", channel.remoteAddress(), Causes.rootMessage(handshake.cause()));
+                // A health check that only connects causes another exception.
+                if (handshake.cause() instanceof SSLException cause) {
+                    // The message of this exception may quote the bytes, and so a password.
+                    listener.onHandshakeFailure(
+                            this,
+                            cause instanceof NotSslRecordException ? "it does not use TLS" : Causes.rootMessage(cause));
+                }
                 channel.close();
             }
         } else if (event instanceof ChannelInputShutdownEvent || event instanceof SslCloseCompletionEvent) {
@@ -133,6 +146,18 @@ final class Peer extends ChannelInboundHandlerAdapter {
         } else {
             channel.writeAndFlush(bytes, channel.voidPromise());
         }
+    }
+
+    String remoteAddress() {
+        return text(channel.remoteAddress());
+    }
+
+    String localAddress() {
+        return text(channel.localAddress());
+    }
+
+    static String text(@Nullable SocketAddress address) {
+        return address instanceof InetSocketAddress inet ? NetUtil.toSocketAddressString(inet) : "unknown";
     }
 
     EventLoop eventLoop() {

@@ -48,7 +48,7 @@ final class PrimaryRoute {
         Node primary = watcher.current().shards().get(0).primary();
         if (primary == null) {
             close();
-            setUnavailable("No server is the primary");
+            setUnavailable("No server is the primary" + successorProblems());
             return true;
         }
         NodeAddress address = primary.address();
@@ -73,7 +73,7 @@ final class PrimaryRoute {
             setUnavailable(
                     isolated ? "The primary " + address + " is isolated" : "The sentinels are replacing " + address);
         } else if (!primary.reachable() && (verifier == null || !verifier.isBusy())) {
-            setUnavailable("The primary " + address + " cannot be probed: " + primary.problem());
+            setUnavailable("The primary " + address + " cannot be probed: " + primary.problem() + successorProblems());
         } else if (verifier != null && verifier.isVerified()) {
             setAvailable(address);
         } else if (verifierFailure == null) {
@@ -85,6 +85,18 @@ final class PrimaryRoute {
             }
         }
         return replaced || unfit;
+    }
+
+    /** What keeps the proxy from finding the next primary. In a lasting outage that is the cause, and not the dead primary. */
+    private String successorProblems() {
+        StringBuilder problems = new StringBuilder();
+        for (Node replica : watcher.current().shards().get(0).replicas()) {
+            if (replica.promotable() && replica.isAsked() && !replica.reachable()) {
+                problems.append(". Replica " + replica.address() + " cannot be probed: " + replica.problem());
+            }
+        }
+        String sentinels = RiskMonitor.sentinelProblem(watcher.sentinels());
+        return sentinels == null ? problems.toString() : problems + ". " + sentinels;
     }
 
     private void warnIfDataMayBeOlder(Node primary) {

@@ -6,7 +6,6 @@ import dev.lockstep.topology.Standing;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.InfoText;
-import io.lettuce.core.RedisCredentials;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandler;
 import io.netty.channel.EventLoop;
@@ -66,7 +65,7 @@ final class PrimaryVerifier {
         context.watcher()
                 .deployment()
                 .resolveCredentials()
-                .thenComposeAsync(this::logIn, context.loop())
+                .thenComposeAsync(control::logIn, context.loop()) // a refusal shows in the next reply
                 .thenCompose(reply -> control.send("INFO", "server"))
                 .thenAccept(reply -> checkRunId(reply, runId))
                 .thenCompose(done -> control.send("INFO", "replication"))
@@ -75,18 +74,6 @@ final class PrimaryVerifier {
                 .thenAccept(PrimaryVerifier::checkLoaded)
                 .thenCompose(done -> checkAccess())
                 .whenCompleteAsync((done, cause) -> onVerified(cause), context.loop());
-    }
-
-    private CompletableFuture<String> logIn(RedisCredentials login) {
-        if (!login.hasPassword()) {
-            return CompletableFuture.completedFuture("");
-        }
-        // The reply is ignored: a server without a password rejects AUTH, and any other failure shows in the next
-        // reply.
-        String password = new String(login.getPassword());
-        return login.hasUsername()
-                ? control.send("AUTH", login.getUsername(), password)
-                : control.send("AUTH", password);
     }
 
     private void checkRunId(String reply, String expected) {

@@ -9,6 +9,8 @@ import dev.lockstep.topology.Tls;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.NameResolver;
+import dev.lockstep.topology.internal.TcpKeepAlive;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisException;
 import io.netty.bootstrap.ServerBootstrap;
@@ -16,13 +18,14 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelFactory;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelInitializer;
-import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
 import io.netty.resolver.AddressResolverGroup;
 import io.netty.util.concurrent.DefaultThreadFactory;
+import java.net.Inet4Address;
+import java.net.Inet6Address;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -30,7 +33,9 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
@@ -51,6 +56,7 @@ public final class Proxy implements AutoCloseable {
 
     private final EventLoop loop;
     private final Relays relays;
+    private final RiskMonitor riskMonitor;
     private final Channel listener;
     private final InetSocketAddress address;
     /** Closes what has been opened, the latest first. */
@@ -77,6 +83,10 @@ public final class Proxy implements AutoCloseable {
     private Proxy(ProxySettings settings, ArrayDeque<Runnable> closers) throws InterruptedException {
         this.closers = closers;
         Deployment deployment = settings.deployment;
+        if (settings.ipv4Only && !(settings.address.getAddress() instanceof Inet4Address)) {
+            throw new ProxyException("--ipv4-only needs an IPv4 address, but the proxy is to listen on "
+                    + Peer.text(settings.address) + ". Name one such as 0.0.0.0");
+        }
         TlsContext clientTls = settings.clientTls == null ? null : TlsContext.fromClients(settings.clientTls);
         NetworkThreads threads = NetworkThreads.start(2);
         closers.push(threads::close);
@@ -90,13 +100,14 @@ public final class Proxy implements AutoCloseable {
         closers.push(watcher::close);
         requireSinglePrimary(watcher);
 
-        AddressResolverGroup<?> resolver = threads.resources().addressResolverGroup();
+        AddressResolverGroup<?> resolver = NameResolver.of(threads.resources());
         Tls tls = deployment.tls();
+        ServerDialer ownDialer = new ServerDialer(deployment, true, loop, resolver);
         relays = new Relays(
                 new PrimaryVerifier.Context(
                         watcher,
                         loop,
-                        new ServerDialer(deployment, true, loop, resolver),
+                        ownDialer,
                         new ServerDialer(deployment, settings.lendCertificate, loop, resolver),
                         settings.needsPassword(),
                         tls != null && tls.keyFile() != null && !settings.lendCertificate),
@@ -106,9 +117,24 @@ public final class Proxy implements AutoCloseable {
         watcher.addListener((before, after) -> loop.execute(this::update));
         loop.scheduleWithFixedDelay(this::update, 0, UPDATE_MILLIS, TimeUnit.MILLISECONDS);
         awaitRoute(deployment.timeout());
-        listener = listen(settings.address, clientTls);
+        riskMonitor = new RiskMonitor(
+                watcher,
+                new LoginCheck(watcher.deployment(), ownDialer, loop, false),
+                sentinelCheck(deployment, resolver),
+                settings.clientTls == null ? null : settings.clientTls.certFile());
+        Future<?> ticks = loop.scheduleWithFixedDelay(() -> guarded(riskMonitor::tick), 0, 1, TimeUnit.SECONDS);
+        closers.push(() -> ticks.cancel(false));
+        listener = listen(settings, clientTls);
         address = new InetSocketAddress(
                 settings.address.getAddress(), ((InetSocketAddress) listener.localAddress()).getPort());
+    }
+
+    private @Nullable LoginCheck sentinelCheck(Deployment deployment, AddressResolverGroup<?> resolver) {
+        if (deployment.mode() != Deployment.Mode.SENTINEL) {
+            return null;
+        }
+        Deployment sentinel = deployment.sentinelAsServer(deployment.seeds().get(0));
+        return new LoginCheck(sentinel, new ServerDialer(sentinel, true, loop, resolver), loop, true);
     }
 
     /** After a failover without sentinels, the URI names a replica, and the proxy must still be able to restart. */
@@ -168,35 +194,50 @@ public final class Proxy implements AutoCloseable {
         }
     }
 
-    private Channel listen(InetSocketAddress local, @Nullable TlsContext tls) throws InterruptedException {
-        ChannelFuture bound = new ServerBootstrap()
+    private Channel listen(ProxySettings settings, @Nullable TlsContext tls) throws InterruptedException {
+        InetSocketAddress local = settings.address;
+        Integer inherited = settings.inheritedSocket;
+        ChannelFactory<ServerChannel> sockets = () ->
+                inherited == null ? Transport.newListener(settings.ipv4Only) : Transport.inheritedListener(inherited);
+        TcpKeepAlive keepAlive = TcpKeepAlive.of(settings.deployment);
+        ServerBootstrap bootstrap = new ServerBootstrap()
                 .group(loop)
-                .channelFactory((ChannelFactory<ServerChannel>) Transport::newListener)
-                .childOption(ChannelOption.SO_KEEPALIVE, true)
+                .channelFactory(sockets)
                 .childHandler(new ChannelInitializer<>() {
                     @Override
                     protected void initChannel(Channel channel) {
+                        keepAlive.applyTo(channel);
                         if (tls != null) {
                             channel.pipeline().addLast(tls.accepting());
                         }
                         channel.pipeline().addLast(relays.accept());
                     }
-                })
-                .bind(local)
-                .await();
+                });
+        ChannelFuture bound = (inherited == null ? bootstrap.bind(local) : bootstrap.register()).await();
         if (!bound.isSuccess()) {
             throw new ProxyException("Cannot listen on " + local.getHostString() + ":" + local.getPort() + ": "
                     + Causes.rootMessage(bound.cause()) + ". Choose another --port or --bind");
+        }
+        if (local.getAddress() instanceof Inet4Address
+                && ((InetSocketAddress) bound.channel().localAddress()).getAddress() instanceof Inet6Address) {
+            LOG.info(
+                    "--bind 0.0.0.0 also accepts IPv6, unlike in Redis. If your firewall covers only IPv4, add --ipv4-only");
         }
         return bound.channel();
     }
 
     private void update() {
-        try {
+        guarded(() -> {
             relays.update();
             hasClients = !relays.isEmpty();
+        });
+    }
+
+    /** A periodic task that throws would end silently. */
+    private static void guarded(Runnable task) {
+        try {
+            task.run();
         } catch (RuntimeException | OutOfMemoryError e) {
-            // Otherwise the periodic task would end silently.
             LOG.error("The proxy could not apply the topology: {}", e.toString(), e);
         }
     }
@@ -211,17 +252,25 @@ public final class Proxy implements AutoCloseable {
         return loop.submit(relays::status).syncUninterruptibly().getNow();
     }
 
+    /** What may keep the proxy from working after the next failover. The log has the details. Not available after {@link #close}. */
+    public Set<ProxyRisk> risks() {
+        return loop.submit(riskMonitor::risks).syncUninterruptibly().getNow();
+    }
+
     /**
-     * Stops listening, and ends each connection once it is idle. After {@code time} it passes no more requests on, and waits another second
-     * for replies. Call {@link #close} afterwards.
+     * Reports that the proxy is not ready, and goes on serving and accepting clients until none is left, or {@code time} has passed. Then
+     * it stops listening, passes no more requests on, and waits about a second for replies. Call {@link #close} afterwards.
      */
     public void drain(Duration time) throws InterruptedException {
+        awaitDrained(time, /* endRequests= */ false);
         listener.close().await();
-        loop.execute(relays::beginDrain);
-        if (!relays.awaitDrained(time)) {
-            loop.execute(relays::endAllRequests);
-            relays.awaitDrained(LAST_REPLIES_TIMEOUT);
-        }
+        awaitDrained(LAST_REPLIES_TIMEOUT, /* endRequests= */ true);
+    }
+
+    private void awaitDrained(Duration time, boolean endRequests) throws InterruptedException {
+        CountDownLatch drained = new CountDownLatch(1);
+        loop.execute(() -> relays.drain(drained, endRequests));
+        boolean unused = drained.await(TimeUnit.NANOSECONDS.convert(time), TimeUnit.NANOSECONDS);
     }
 
     /** Closes all connections at once, and ends the threads. */

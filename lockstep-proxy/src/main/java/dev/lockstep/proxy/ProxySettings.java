@@ -20,8 +20,12 @@ public final class ProxySettings {
     Duration maxWait = Duration.ofMinutes(1);
     int maxWaiting = 10_000;
     long maxConnections = connectionLimit();
+    boolean ipv4Only;
     boolean allowNoPassword;
     boolean lendCertificate;
+
+    @Nullable
+    Integer inheritedSocket;
 
     @Nullable
     Tls clientTls;
@@ -62,6 +66,23 @@ public final class ProxySettings {
                     "--bind got " + host + "; expected an address of this machine without a port, such as 0.0.0.0");
         }
         address = resolved;
+        inheritedSocket = null;
+        return this;
+    }
+
+    /**
+     * Accepts clients on a listening socket that the process has inherited, instead of binding one. The socket must not block, and needs
+     * epoll. The proxy closes its descriptor.
+     */
+    public ProxySettings inheritSocket(int descriptor) {
+        address = Transport.addressOfInherited(descriptor);
+        inheritedSocket = descriptor;
+        return this;
+    }
+
+    /** Whether the address 0.0.0.0 means IPv4 only, as in Redis; default false, with which it accepts IPv6 too. */
+    public ProxySettings ipv4Only(boolean only) {
+        ipv4Only = only;
         return this;
     }
 

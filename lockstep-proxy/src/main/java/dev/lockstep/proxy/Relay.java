@@ -1,6 +1,7 @@
 package dev.lockstep.proxy;
 
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelFuture;
 import java.nio.charset.StandardCharsets;
@@ -19,7 +20,7 @@ final class Relay implements Peer.Listener {
     private static final int READ_AHEAD_BYTES = 16 << 10;
     private static final int MAX_BURST_MILLIS = 1000;
     private static final long REDIAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-    private static final long DRAIN_IDLE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final ByteBuf WRONGPASS = Unpooled.wrappedBuffer("-WRONGPASS ".getBytes(StandardCharsets.US_ASCII));
 
     private enum State {
         HANDSHAKING,
@@ -33,11 +34,12 @@ final class Relay implements Peer.Listener {
 
     private final PrimaryRoute route;
     private final WaitLimits limits;
+    private final RejectionLog rejections;
     /** The relays that are waiting or connecting, and so need calls of {@link #advance}. */
     private final Set<Relay> pending;
 
     private final Consumer<Relay> onClosed;
-    private final long acceptedAtNanos = System.nanoTime();
+    final long acceptedAtNanos = System.nanoTime();
 
     private State state = State.HANDSHAKING;
     private @Nullable Peer server;
@@ -52,15 +54,18 @@ final class Relay implements Peer.Listener {
 
     private boolean requestsEnded;
     private boolean repliesEnded;
-    private boolean awaitsReply;
     private boolean inFirstBurst;
     private int quietMillis;
-    private boolean active = true;
-    private long activeAtNanos;
 
-    Relay(PrimaryRoute route, WaitLimits limits, Set<Relay> pending, Consumer<Relay> onClosed) {
+    Relay(
+            PrimaryRoute route,
+            WaitLimits limits,
+            RejectionLog rejections,
+            Set<Relay> pending,
+            Consumer<Relay> onClosed) {
         this.route = route;
         this.limits = limits;
+        this.rejections = rejections;
         this.pending = pending;
         this.onClosed = onClosed;
     }
@@ -73,6 +78,15 @@ final class Relay implements Peer.Listener {
             advance(System.nanoTime());
         } else if (peer == server && target != null) {
             target.confirm(confirmed -> onConnected(peer, confirmed));
+        }
+    }
+
+    @Override
+    public void onHandshakeFailure(Peer peer, String reason) {
+        if (peer == client) {
+            logRejection("the TLS handshake failed: " + reason);
+        } else {
+            LOG.debug("No TLS handshake with {}: {}", peer.remoteAddress(), reason);
         }
     }
 
@@ -165,14 +179,14 @@ final class Relay implements Peer.Listener {
 
     @Override
     public void onBytes(Peer peer, ByteBuf bytes) {
-        active = true;
         if (peer == server) {
-            awaitsReply = false;
+            if (ByteBufUtil.equals(bytes, bytes.readerIndex(), WRONGPASS, 0, WRONGPASS.readableBytes())) {
+                logRejection("the primary answered WRONGPASS. Its ACL LOG names the client " + peer.localAddress());
+            }
             onReplies(bytes);
         } else if (peer != client || requestsEnded || state == State.CLOSED) {
             bytes.release();
         } else {
-            awaitsReply = true;
             quietMillis = 0;
             if (state == State.RELAYING && server != null) {
                 server.write(bytes);
@@ -256,15 +270,6 @@ final class Relay implements Peer.Listener {
         }
     }
 
-    /** For repeated calls while the proxy drains: whether the server has spoken last, and a while ago. */
-    boolean isIdle(long nowNanos) {
-        if (active || awaitsReply || client.isCongested() || route.isPaused()) {
-            active = false;
-            activeAtNanos = nowNanos;
-        }
-        return nowNanos - activeAtNanos >= DRAIN_IDLE_NANOS;
-    }
-
     @Override
     public void onWritabilityChanged() {
         updateReading();
@@ -290,9 +295,16 @@ final class Relay implements Peer.Listener {
 
     private void refuse(String reason) {
         limits.countRefusal();
+        if (!requestsEnded) {
+            logRejection(("there is no primary, and " + reason + ". " + route.problem()).strip());
+        }
         String error = "-MASTERDOWN The proxy has no primary, and " + reason + ". No command was sent.\r\n";
         client.write(Unpooled.copiedBuffer(error, StandardCharsets.US_ASCII));
         close();
+    }
+
+    private void logRejection(String reason) {
+        rejections.add(client.remoteAddress(), reason, System.nanoTime());
     }
 
     private void close() {

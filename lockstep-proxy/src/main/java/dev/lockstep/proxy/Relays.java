@@ -13,13 +13,12 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import org.jspecify.annotations.Nullable;
 
 /** All client connections of a proxy. It applies each change of the route to them. */
 final class Relays {
-    private static final Logger LOG = LoggerFactory.getLogger(Relays.class);
+    /** How long a connection that was accepted just before the end of a drain may go on. */
+    private static final Duration MIN_LIFETIME = Duration.ofMillis(500);
 
     final PrimaryRoute route;
     private final long maxConnections;
@@ -27,11 +26,13 @@ final class Relays {
     private final WaitLimits limits;
     private final Set<Relay> all = new HashSet<>();
     private final Set<Relay> pending = new LinkedHashSet<>();
-    private final CountDownLatch drained = new CountDownLatch(1);
-    private boolean draining;
+    private final RejectionLog rejections = new RejectionLog();
+    /** Null until the drain begins. */
+    private @Nullable CountDownLatch drained;
+
+    private boolean endingRequests;
     private boolean closed;
     private long accepted;
-    private long nextLimitWarningNanos = System.nanoTime();
     private long availableAtNanos = System.nanoTime();
 
     Relays(PrimaryVerifier.Context context, WaitLimits limits, long maxConnections) {
@@ -45,22 +46,20 @@ final class Relays {
         if (all.size() >= maxConnections) {
             return reject();
         }
-        Relay relay = new Relay(route, limits, pending, all::remove);
+        Relay relay = new Relay(route, limits, rejections, pending, all::remove);
         all.add(relay);
         accepted++;
         return relay.client;
     }
 
     private ChannelHandler reject() {
-        if (System.nanoTime() - nextLimitWarningNanos >= 0) {
-            nextLimitWarningNanos = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
-            LOG.warn(
-                    "New clients are rejected, since the file descriptors suffice for {} connections. Raise ulimit -n",
-                    maxConnections);
-        }
         return new ChannelInboundHandlerAdapter() {
             @Override
             public void channelActive(ChannelHandlerContext context) {
+                rejections.add(
+                        Peer.text(context.channel().remoteAddress()),
+                        "the file descriptors suffice for only " + maxConnections + " connections. Raise ulimit -n",
+                        System.nanoTime());
                 context.writeAndFlush(Unpooled.copiedBuffer(
                                 "-ERR max number of clients reached\r\n", StandardCharsets.US_ASCII))
                         .addListener(ChannelFutureListener.CLOSE);
@@ -89,30 +88,26 @@ final class Relays {
             availableAtNanos = nowNanos;
         }
         List.copyOf(pending).forEach(relay -> relay.advance(nowNanos));
-        if (draining) {
-            endRequests(all.stream().filter(relay -> relay.isIdle(nowNanos)).toList());
-            if (all.isEmpty()) {
-                drained.countDown();
-            }
+        rejections.update(nowNanos);
+        if (endingRequests) {
+            List.copyOf(all).stream()
+                    .filter(relay -> nowNanos - relay.acceptedAtNanos >= MIN_LIFETIME.toNanos())
+                    .forEach(relay -> relay.endRequests("it is shutting down"));
+        }
+        if (drained != null && all.isEmpty()) {
+            drained.countDown();
         }
     }
 
-    /** From now on, each connection ends once it is idle. */
-    void beginDrain() {
-        draining = true;
-    }
-
-    void endAllRequests() {
-        endRequests(List.copyOf(all));
-    }
-
-    private static void endRequests(List<Relay> relays) {
-        relays.forEach(relay -> relay.endRequests("it is shutting down"));
-    }
-
-    /** For threads other than the event loop. */
-    boolean awaitDrained(Duration time) throws InterruptedException {
-        return drained.await(TimeUnit.NANOSECONDS.convert(time), TimeUnit.NANOSECONDS);
+    /**
+     * Counts the latch down once no connection is left.
+     *
+     * @param endRequests whether to end the connections. Otherwise each lasts until its client leaves, since any may be inside MULTI
+     */
+    void drain(CountDownLatch drained, boolean endRequests) {
+        this.drained = drained;
+        endingRequests = endRequests;
+        update();
     }
 
     boolean isEmpty() {
@@ -121,7 +116,8 @@ final class Relays {
 
     ProxyStatus status() {
         NodeAddress primary = route.available();
-        boolean ready = !draining && (primary != null || System.nanoTime() - availableAtNanos < limits.maxWaitNanos);
+        boolean ready =
+                drained == null && (primary != null || System.nanoTime() - availableAtNanos < limits.maxWaitNanos);
         return new ProxyStatus(
                 primary,
                 ready,

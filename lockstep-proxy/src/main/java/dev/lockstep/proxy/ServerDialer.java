@@ -2,6 +2,8 @@ package dev.lockstep.proxy;
 
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.NameResolver;
+import dev.lockstep.topology.internal.TcpKeepAlive;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFactory;
@@ -11,6 +13,7 @@ import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
 import io.netty.resolver.AddressResolverGroup;
+import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import org.jspecify.annotations.Nullable;
 
@@ -18,14 +21,16 @@ import org.jspecify.annotations.Nullable;
 final class ServerDialer {
     private final Bootstrap bootstrap;
     private final @Nullable TlsContext tls;
+    private final TcpKeepAlive keepAlive;
 
     ServerDialer(Deployment deployment, boolean withCertificate, EventLoop loop, AddressResolverGroup<?> resolver) {
         tls = TlsContext.toServers(deployment, withCertificate);
+        // Less than the timeout, so that a client can be connected again within it.
+        keepAlive = TcpKeepAlive.of(deployment.keepAliveTimeout().dividedBy(5).multipliedBy(4));
         bootstrap = new Bootstrap()
                 .group(loop)
                 .channelFactory((ChannelFactory<Channel>) Transport::newSocket)
                 .resolver(resolver)
-                .option(ChannelOption.SO_KEEPALIVE, true)
                 .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int)
                         Math.min(Integer.MAX_VALUE, deployment.connectTimeout().toMillis()));
     }
@@ -37,6 +42,10 @@ final class ServerDialer {
                 .handler(new ChannelInitializer<>() {
                     @Override
                     protected void initChannel(Channel channel) {
+                        keepAlive.applyTo(channel);
+                        if (address instanceof InetSocketAddress name && name.isUnresolved()) {
+                            NameResolver.observe(channel);
+                        }
                         if (tls != null) {
                             channel.pipeline().addLast(tls.connecting(channel, node));
                         }

@@ -31,6 +31,20 @@ class AccessIT {
     }
 
     @Test
+    void theLogNamesAClientWithAWrongPasswordAsTheServerDoes() throws Exception {
+        try (LocalDeployment redis = LocalRedis.standalone().password("secret").start();
+                Warnings log = new Warnings();
+                Proxy proxy = Proxy.start(settings(redis));
+                Wire wire = new Wire(proxy)) {
+            assertThat(wire.call("AUTH wrong")).startsWith("-WRONGPASS");
+
+            String line = log.await(wire.address(), "WRONGPASS");
+            assertThat(String.valueOf(redis.primary().command("ACL", "LOG")))
+                    .contains(" addr=" + line.substring(line.lastIndexOf(' ') + 1));
+        }
+    }
+
+    @Test
     void aClusterIsRefusedByAnyUri() {
         try (LocalDeployment redis = LocalRedis.cluster().shards(1).replicas(0).start()) {
             Deployment node = Deployment.parse(
@@ -60,12 +74,18 @@ class AccessIT {
 
             assertThatThrownBy(() -> Proxy.start(settings(certified)).close())
                     .hasMessageContaining("--lend-certificate");
-            try (Proxy proxy = Proxy.start(
+            try (Warnings log = new Warnings();
+                    Proxy proxy = Proxy.start(
                             settings(certified).lendCertificate(true).tls(cert, key, ca));
                     Wire stranger = connect(proxy, anonymous);
                     Wire known = connect(proxy, certified)) {
                 assertThatThrownBy(() -> stranger.call("INCR b")).isInstanceOf(IOException.class);
                 assertThat(known.call("INCR b")).isEqualTo(":1");
+                log.await(stranger.address(), "TLS handshake");
+                try (Wire plain = new Wire(proxy)) {
+                    plain.send("AUTH secret");
+                    log.await(plain.address(), "it does not use TLS");
+                }
                 until(() -> proxy.status().connections() == 1);
             }
         }

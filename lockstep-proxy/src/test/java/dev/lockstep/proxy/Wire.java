@@ -23,6 +23,11 @@ final class Wire implements AutoCloseable {
         in = new BufferedReader(new InputStreamReader(socket.getInputStream(), StandardCharsets.ISO_8859_1));
     }
 
+    /** As the proxy sees it. */
+    String address() {
+        return "127.0.0.1:" + socket.getLocalPort();
+    }
+
     void send(String commands) throws IOException {
         socket.getOutputStream().write((commands + "\r\n").getBytes(StandardCharsets.ISO_8859_1));
     }

@@ -2,11 +2,13 @@ package dev.lockstep.cli.operate;
 
 import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.ConfigOption;
+import dev.lockstep.cli.shared.DeploymentConverter;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
 import dev.lockstep.cli.shared.TokenOption;
 import dev.lockstep.proxy.Proxy;
+import dev.lockstep.proxy.ProxyRisk;
 import dev.lockstep.proxy.ProxySettings;
 import dev.lockstep.proxy.ProxyStatus;
 import dev.lockstep.topology.Deployment;
@@ -18,9 +20,13 @@ import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Locale;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.event.Level;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -44,7 +50,9 @@ public final class ProxyCommand implements Callable<Integer> {
 
     @Parameters(
             paramLabel = "URI",
-            description = "The deployment, best in quotes. Its login serves only the proxy's own probes.")
+            converter = DeploymentConverter.WithBareAddress.class,
+            description =
+                    "The deployment, best in quotes, or a server's HOST:PORT. Its login serves only the proxy's own probes.")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Deployment deployment;
 
@@ -58,10 +66,13 @@ public final class ProxyCommand implements Callable<Integer> {
             order = 2)
     private String bind = "127.0.0.1";
 
+    @Option(names = "--ipv4-only", description = "With --bind 0.0.0.0, do not accept IPv6 too.", order = 3)
+    private boolean ipv4Only;
+
     @Option(
             names = "--allow-no-password",
             description = "Let other machines reach a primary that asks for no password.",
-            order = 3)
+            order = 4)
     private boolean allowNoPassword;
 
     @Option(
@@ -81,7 +92,7 @@ public final class ProxyCommand implements Callable<Integer> {
     @Option(
             names = "--drain",
             paramLabel = "TIME",
-            description = "How long busy connections may go on after Ctrl-C or SIGTERM. Default: 10s.",
+            description = "How long clients are still served after Ctrl-C or SIGTERM. Default: 10s.",
             order = 12)
     private Duration drain = Duration.ofSeconds(10);
 
@@ -113,6 +124,12 @@ public final class ProxyCommand implements Callable<Integer> {
     private boolean lendCertificate;
 
     @Option(
+            names = "--log",
+            description = "Print the start and the stop into the log on stderr, instead of on stdout.",
+            order = 32)
+    private boolean log;
+
+    @Option(
             names = "--listen",
             paramLabel = "ADDRESS",
             description = "Serve /metrics, /healthz and /readyz. Give a port such as 9642 for 127.0.0.1, or HOST:PORT.",
@@ -135,6 +152,7 @@ public final class ProxyCommand implements Callable<Integer> {
         ProxySettings settings = common.validate(this::settings);
         String httpAddress = listen;
         Access access = httpAddress == null ? null : common.validate(() -> token.httpAccess(httpAddress));
+        Consumer<String> print = log ? text -> output.event(Level.INFO, text) : output::line;
         return StopSignal.run(ExitCode.OK, () -> {
             try (Proxy proxy = Proxy.start(settings);
                     MetricsServer http = access == null
@@ -142,17 +160,18 @@ public final class ProxyCommand implements Callable<Integer> {
                             : new MetricsServer(
                                     access,
                                     () -> proxy.status().ready(),
-                                    registry -> bindMeters(proxy.status(), registry))) {
+                                    registry -> bindMeters(proxy.status(), proxy.risks(), registry))) {
                 if (http != null) {
-                    output.line("Metrics are at " + http.uri().resolve("/metrics"));
+                    print.accept("Metrics are at " + http.uri().resolve("/metrics"));
                 }
-                output.line("The proxy listens on "
+                print.accept("The proxy listens on "
                         + new NodeAddress(
                                 proxy.address().getHostString(), proxy.address().getPort()));
                 try {
+                    Systemd.notifyReady();
                     new CountDownLatch(1).await();
                 } catch (InterruptedException stopSignal) {
-                    output.line("Draining. Open connections: " + proxy.status().connections());
+                    print.accept("Draining. Open connections: " + proxy.status().connections());
                     proxy.drain(drain);
                 }
                 return ExitCode.OK;
@@ -163,8 +182,10 @@ public final class ProxyCommand implements Callable<Integer> {
     private ProxySettings settings() {
         ProxySettings settings = new ProxySettings(deployment)
                 .bind(bind, port)
+                .ipv4Only(ipv4Only)
                 .allowNoPassword(allowNoPassword)
                 .lendCertificate(lendCertificate);
+        Systemd.listeningSocket().ifPresent(settings::inheritSocket);
         if (maxWait != null) {
             settings.maxWait(maxWait);
         }
@@ -179,7 +200,16 @@ public final class ProxyCommand implements Callable<Integer> {
         return settings;
     }
 
-    private static void bindMeters(ProxyStatus status, MeterRegistry registry) {
+    private static void bindMeters(ProxyStatus status, Set<ProxyRisk> risks, MeterRegistry registry) {
+        for (ProxyRisk risk : ProxyRisk.values()) {
+            gauge(
+                    registry,
+                    "risk",
+                    "1 if the proxy may fail at the next failover, for this cause",
+                    risks.contains(risk) ? 1 : 0,
+                    "cause",
+                    risk.name().toLowerCase(Locale.ROOT));
+        }
         gauge(
                 registry,
                 "primary.available",
@@ -197,8 +227,9 @@ public final class ProxyCommand implements Callable<Integer> {
                 status.primaryChanges());
     }
 
-    private static void gauge(MeterRegistry registry, String name, String description, long value) {
+    private static void gauge(MeterRegistry registry, String name, String description, long value, String... tags) {
         Gauge.builder("lockstep.proxy." + name, () -> value)
+                .tags(tags)
                 .description(description)
                 .register(registry);
     }

@@ -39,6 +39,14 @@ public final class DeploymentConverter implements ITypeConverter<Deployment> {
         }
     }
 
+    /** Also reads {@code HOST:PORT}, as the URI of a single server. */
+    public static final class WithBareAddress implements ITypeConverter<Deployment> {
+        @Override
+        public Deployment convert(String uri) {
+            return parse(uri.matches("[^/@]+:\\d+") ? "redis://" + uri : uri, System.getenv());
+        }
+    }
+
     /** Reads the URI of the source. */
     public static final class ForSource implements ITypeConverter<Deployment> {
         @Override

@@ -39,17 +39,38 @@ class ProxyCommandIT {
                             .startsWith("ready");
                     String metrics = read(http.resolve("/metrics").toURL().openStream());
                     assertThat(metrics)
-                            .contains("lockstep_proxy_connections 1", "lockstep_proxy_accepted_connections_total 1");
+                            .contains(
+                                    "lockstep_proxy_connections 1",
+                                    "lockstep_proxy_accepted_connections_total 1",
+                                    "lockstep_proxy_risk{cause=\"login\"} 0");
                     Released.hasMeters("proxy-meters", metrics);
 
                     Child.signal("TERM", proxy.pid());
                     printed(proxy, "Open connections: ");
                     redis.primary().command("RPUSH", "jobs", "last");
+                    client.getOutputStream().write("QUIT\r\n".getBytes(StandardCharsets.UTF_8));
 
-                    assertThat(read(client.getInputStream())).endsWith("last\r\n");
+                    assertThat(read(client.getInputStream())).endsWith("last\r\n+OK\r\n");
                 }
                 assertThat(proxy.end()).isZero();
             }
+        }
+    }
+
+    @Test
+    void itTakesABareAddressAndLogsItsStart(@TempDir Path folder) throws Exception {
+        try (LocalDeployment redis = LocalRedis.standalone().start();
+                Child proxy = Child.start(
+                        folder,
+                        Map.of(),
+                        "proxy",
+                        "127.0.0.1:" + redis.primary().port(),
+                        "--port",
+                        "0",
+                        "--ipv4-only",
+                        "--log")) {
+            await().atMost(Duration.ofMinutes(1))
+                    .untilAsserted(() -> assertThat(proxy.err()).contains("INFO  The proxy listens on 127.0.0.1:"));
         }
     }
 

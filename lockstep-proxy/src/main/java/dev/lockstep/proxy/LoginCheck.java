@@ -1,0 +1,105 @@
+package dev.lockstep.proxy;
+
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.Causes;
+import io.lettuce.core.RedisCredentials;
+import io.netty.channel.EventLoop;
+import java.net.InetSocketAddress;
+import java.security.cert.Certificate;
+import java.util.EnumMap;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import javax.net.ssl.SSLHandshakeException;
+import javax.net.ssl.SSLPeerUnverifiedException;
+import javax.net.ssl.SSLSession;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Logs in on a new connection, as the proxy must after a failover. Its open connections prove nothing, because they outlive a changed
+ * password and an expired certificate.
+ */
+final class LoginCheck {
+    private final Deployment deployment;
+    private final ServerDialer dialer;
+    private final EventLoop loop;
+    private final boolean ofSentinels;
+
+    /** @param deployment has the login for the servers that {@code dialer} connects to */
+    LoginCheck(Deployment deployment, ServerDialer dialer, EventLoop loop, boolean ofSentinels) {
+        this.deployment = deployment;
+        this.dialer = dialer;
+        this.loop = loop;
+        this.ofSentinels = ofSentinels;
+    }
+
+    /** Completes on the event loop with a warning for each risk. A server that does not answer shows none. */
+    CompletableFuture<Map<ProxyRisk, String>> run(NodeAddress server) {
+        return deployment
+                .resolveCredentials()
+                .handleAsync(
+                        (login, cause) -> cause == null
+                                ? logIn(server, login)
+                                : CompletableFuture.completedFuture(Map.of(
+                                        ProxyRisk.LOGIN,
+                                        "The proxy cannot read its login: " + Causes.rootMessage(cause))),
+                        loop)
+                .thenCompose(warnings -> warnings);
+    }
+
+    private CompletableFuture<Map<ProxyRisk, String>> logIn(NodeAddress server, RedisCredentials login) {
+        ControlConnection connection =
+                new ControlConnection(dialer, server, InetSocketAddress.createUnresolved(server.host(), server.port()));
+        return connection
+                .logIn(login)
+                .thenCompose(reply -> {
+                    if (isRefusal(reply)) {
+                        return CompletableFuture.completedFuture(reply);
+                    }
+                    return ofSentinels ? connection.send("PING") : connection.send("INFO", "server");
+                })
+                .thenApply(reply -> warnings(server, reply, connection.tlsSession()))
+                .exceptionally(cause -> Causes.find(cause, SSLHandshakeException.class) == null
+                        ? Map.of()
+                        : Map.of(
+                                ProxyRisk.CERTIFICATE,
+                                "The TLS handshake with " + server + " fails (" + Causes.rootMessage(cause)
+                                        + "). Check its certificate, and caFile, certFile and keyFile in the URI"))
+                .whenComplete((warnings, cause) -> connection.close());
+    }
+
+    private boolean isRefusal(String reply) {
+        // A sentinel's user does not need PING.
+        return reply.startsWith("-WRONGPASS")
+                || reply.startsWith("-NOAUTH")
+                || (reply.startsWith("-NOPERM") && !ofSentinels);
+    }
+
+    private Map<ProxyRisk, String> warnings(NodeAddress server, String reply, @Nullable SSLSession tls) {
+        Map<ProxyRisk, String> warnings = new EnumMap<>(ProxyRisk.class);
+        if (isRefusal(reply)) {
+            warnings.put(
+                    ProxyRisk.LOGIN,
+                    (ofSentinels ? "Sentinel " : "Server ") + server + " refuses the proxy's login ("
+                            + reply.substring(1) + "), so the proxy may not follow the next failover."
+                            + " Correct the proxy's password, or the user on that server");
+        }
+        String expiry = tls == null ? null : expiryWarning(server, tls);
+        if (expiry != null) {
+            warnings.put(ProxyRisk.CERTIFICATE, expiry);
+        }
+        return warnings;
+    }
+
+    private static @Nullable String expiryWarning(NodeAddress server, SSLSession tls) {
+        Certificate[] own = tls.getLocalCertificates();
+        String warning = own == null ? null : CertificateExpiry.warning("The URI's client certificate", own[0]);
+        try {
+            return warning != null
+                    ? warning
+                    : CertificateExpiry.warning("The certificate of " + server, tls.getPeerCertificates()[0]);
+        } catch (SSLPeerUnverifiedException anonymous) {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,35 @@
+package dev.lockstep.proxy;
+
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Names rejected clients in the log, at a limited rate, since anybody who can connect can cause a line. */
+final class RejectionLog {
+    static final int LINES_PER_MINUTE = 10;
+
+    private static final Logger LOG = LoggerFactory.getLogger(RejectionLog.class);
+
+    private long minuteEndNanos;
+    private long rejections;
+
+    void add(String client, String reason, long nowNanos) {
+        update(nowNanos);
+        if (rejections == 0) {
+            minuteEndNanos = nowNanos + TimeUnit.MINUTES.toNanos(1);
+        }
+        if (++rejections <= LINES_PER_MINUTE) {
+            LOG.warn("Client {} was rejected: {}", client, reason);
+        }
+    }
+
+    /** Sums up a minute that has ended. */
+    void update(long nowNanos) {
+        if (rejections > 0 && nowNanos - minuteEndNanos >= 0) {
+            if (rejections > LINES_PER_MINUTE) {
+                LOG.warn("{} more clients were rejected in the last minute", rejections - LINES_PER_MINUTE);
+            }
+            rejections = 0;
+        }
+    }
+}
