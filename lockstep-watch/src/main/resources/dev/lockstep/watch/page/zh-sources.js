@@ -131,8 +131,24 @@ it is a proxy that closes the connection at SELECT; use database 0
     它是一个遇到 SELECT 就断开连接的代理；请使用数据库 0
 its primary has not listed it for more than 10 s
     主节点已超过 10 秒没有列出它
-its history does not continue that of the last primary, which has been gone for 10 s
-    它的复制历史并不延续上一个主节点的历史，而后者已消失 10 秒
+its successor has been gone for 10 s
+    它的继任者已消失 10 秒
+it has restarted, or another server has taken its address
+    它已重启，或者另一台服务器占用了它的地址
+no name server answers
+    没有域名服务器应答
+DNS cannot resolve {}
+    DNS 无法解析 {1}
+{} (at {})
+    {1}（地址：{2}）
+DNS has not answered
+    DNS 尚未应答
+DNS fails: {}
+    DNS 出错：{1}
+{}; its last known address is {}
+    {1}；它最后已知的地址是 {2}
+{} ms, although it has new data
+    {1} 毫秒，尽管它有新数据
 no connection
     没有连接
 the connection was cut
