@@ -11,6 +11,7 @@ import dev.lockstep.local.LocalServer;
 import io.lettuce.core.KeyValue;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.protocol.CommandHandler;
+import io.lettuce.core.pubsub.RedisPubSubAdapter;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.NettyCustomizer;
 import io.netty.channel.Channel;
@@ -22,6 +23,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import jdk.net.ExtendedSocketOptions;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
@@ -111,6 +114,32 @@ class DeadConnectionsIT {
                                         .count()
                                 < 10;
                     });
+        } finally {
+            resources.shutdown();
+        }
+    }
+
+    /** Its PONG waits behind the messages, while the topology's probes are answered on another event loop. */
+    @Test
+    void aSubscriberThatIsSlowMissesNoMessage() {
+        ClientResources resources =
+                ClientResources.builder().ioThreadPoolSize(16).build();
+        try (Lockstep client =
+                        Lockstep.builder(redis.uri()).clientResources(resources).connect();
+                var messages = client.pubSub()) {
+            AtomicInteger heard = new AtomicInteger();
+            messages.addListener(new RedisPubSubAdapter<>() {
+                @Override
+                public void message(String channel, String message) {
+                    LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(10));
+                    heard.incrementAndGet();
+                }
+            });
+            messages.sync().subscribe("news");
+
+            server.command("EVAL", "for i = 1, 800 do redis.call('PUBLISH', 'news', string.rep('x', 10000)) end", "0");
+
+            await().atMost(Duration.ofSeconds(60)).until(heard::get, count -> count == 800);
         } finally {
             resources.shutdown();
         }

@@ -108,6 +108,7 @@ final class FactoryReplacer
         // addTo() adds the addresses in spring.data.redis.masterreplica.nodes, which Spring Boot 3 does not read.
         Deployment.Builder deploymentBuilder = MasterReplicaNodesProperty.addTo(
                         FactoryDeployment.of(original, properties), environment)
+                .keepAliveTimeout(clientProperties.keepAliveTimeout())
                 .holdWhenIsolated(clientProperties.holdWhenIsolated());
         // Only on request: the data of an application that has run without Lockstep is in database 0.
         if (clientProperties.selectClusterDatabase() && original.isClusterAware()) {

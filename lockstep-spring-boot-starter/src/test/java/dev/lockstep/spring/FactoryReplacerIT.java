@@ -153,6 +153,13 @@ class FactoryReplacerIT {
     }
 
     @Test
+    void theKeepAliveTimeoutIsAProperty(CapturedOutput log) {
+        Applications.runner(REDIS)
+                .withPropertyValues("lockstep.keep-alive-timeout=1m")
+                .run(application -> assertThat(log).contains("keepAliveTimeout=60000ms"));
+    }
+
+    @Test
     void closingAConnectionStopsItsConsumer() {
         Applications.runner(REDIS).run(application -> {
             var connection = application.getBean(LettuceConnectionFactory.class).getConnection();

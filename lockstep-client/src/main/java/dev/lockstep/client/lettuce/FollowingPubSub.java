@@ -8,6 +8,7 @@ import io.lettuce.core.protocol.AsyncCommand;
 import io.lettuce.core.protocol.Command;
 import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.CommandType;
+import io.lettuce.core.protocol.DefaultEndpoint;
 import io.lettuce.core.protocol.RedisCommand;
 import io.lettuce.core.pubsub.PubSubEndpoint;
 import io.lettuce.core.pubsub.RedisPubSubAdapter;
@@ -27,6 +28,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -77,6 +79,11 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
     /** Enables tracing. The supplier is called for each command, so that its span names the current node. */
     void trace(Supplier<@Nullable Spans> spans) {
         this.spans = spans;
+    }
+
+    /** Tells the action, on the event loop, for how many calls of this method in a row the current socket has received nothing. */
+    public void checkSilence(IntConsumer action) {
+        SilenceDetector.check((DefaultEndpoint) getChannelWriter(), action);
     }
 
     /** Sends a PING that the application's tracing and metrics do not see. */

@@ -57,6 +57,10 @@ final class NodeWriter implements RedisChannelWriter {
     }
 
     private @Nullable Channel channel() {
+        return channelOf(endpoint);
+    }
+
+    static @Nullable Channel channelOf(DefaultEndpoint endpoint) {
         return (Channel) CHANNEL.getVolatile(endpoint);
     }
 

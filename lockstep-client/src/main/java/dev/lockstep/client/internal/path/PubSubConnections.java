@@ -49,7 +49,7 @@ public final class PubSubConnections {
     private static final int ANY_SLOT = -1;
 
     /** Counts timer ticks instead of seconds, so that a JVM pause is not mistaken for an unresponsive server. */
-    private static final int TICKS_PER_PING = 2;
+    private static final int MAX_UNANSWERED_TICKS = 2;
 
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
     /** A lost connection tries to reconnect at least this often, even if the topology has no server. */
@@ -87,9 +87,7 @@ public final class PubSubConnections {
         /** Collects the other shards' keyspace notifications. Null outside a cluster, and if the connection has a slot. */
         volatile @Nullable KeyspaceNotifications<?, ?> notifications;
 
-        // Confined to the timer thread.
-        private @Nullable Future<String> ping;
-        private int ticksSincePing;
+        private int unansweredTicks;
 
         Entry(int slot, RedisURI uri, FollowingPubSub<?, ?> connection, ShardRoute shard) {
             this.slot = slot;
@@ -100,22 +98,16 @@ public final class PubSubConnections {
                     new PubSubServerCheck(() -> this.shard, () -> endpoint(this).disconnect());
         }
 
-        /** Sends a PING if one is due. False if the last one got no reply, although the server answers the topology's probes. */
-        boolean checkAlive() {
-            Future<String> last = ping;
-            if (last != null && ++ticksSincePing < TICKS_PER_PING) {
-                return true;
+        /** Sends a PING after a silent tick. Reconnects if the silence lasts although the server answers the topology's probes. */
+        synchronized void onSilence(int silentTicks) {
+            if (silentTicks == 1) {
+                Future<String> unused = connection.ping();
             }
-            boolean pingUnanswered = last != null && !last.isDone();
-            if (pingUnanswered && shard.context.isReachable(address())) {
-                ping = null;
-                return false;
+            unansweredTicks = silentTicks > 1 && shard.context.isReachable(address()) ? unansweredTicks + 1 : 0;
+            if (unansweredTicks == MAX_UNANSWERED_TICKS) {
+                log.info("The connection for messages to {} has gone silent; reconnecting", address());
+                endpoint(this).disconnect();
             }
-            if (!pingUnanswered && connection.isOpen()) {
-                ticksSincePing = 0;
-                ping = connection.ping();
-            }
-            return true;
         }
 
         NodeAddress address() {
@@ -366,10 +358,7 @@ public final class PubSubConnections {
                 if (notifications != null) {
                     notifications.syncSubscriptions(routes.shards(), entry.shard);
                 }
-                if (!isClosed(entry) && !entry.checkAlive()) {
-                    log.info("The connection for messages to {} has gone silent; reconnecting", entry.address());
-                    endpoint(entry).disconnect();
-                }
+                entry.connection.checkSilence(entry::onSilence);
             } catch (RuntimeException e) { // the connection may be closing; the others still need their check
                 log.debug("A connection for messages could not be checked", e);
             }

@@ -17,6 +17,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  *     limit.
  * @param shareWaitingLimit Whether that limit is for all unavailable shards of a connection factory together.
  * @param holdWhenIsolated Whether calls wait while sentinels that this process cannot reach may have replaced its primary.
+ * @param keepAliveTimeout How long the host of a server may acknowledge no packet, not even a keepalive probe, before a connection is closed.
  * @param keyTimeout How long a call may take whose first key begins with a prefix, if less than lockstep.timeout. The prefix stands in
  *     brackets, as in lockstep.key-timeout.[request_rate_limiter]=300ms.
  * @param preferReplicas Which replicas get a read first: subnet:CIDR, regex:PATTERN, zone:NAME or lowest-latency. Default: those that
@@ -33,6 +34,7 @@ public record ClientProperties(
         @Nullable Integer maxWaitingThreads,
         @DefaultValue("false") boolean shareWaitingLimit,
         @DefaultValue("false") boolean holdWhenIsolated,
+        @DefaultValue("15s") Duration keepAliveTimeout,
         @DefaultValue Map<String, Duration> keyTimeout,
         @Nullable String preferReplicas,
         @DefaultValue("false") boolean replaceRedissonFactory,
@@ -42,6 +44,10 @@ public record ClientProperties(
         if (maxWaitingThreads != null && maxWaitingThreads < 1) {
             throw new IllegalArgumentException("lockstep.max-waiting-threads is " + maxWaitingThreads
                     + "; expected at least 1. Remove the property for no limit");
+        }
+        if (keepAliveTimeout.isZero() || keepAliveTimeout.isNegative()) {
+            throw new IllegalArgumentException(
+                    "lockstep.keep-alive-timeout is " + keepAliveTimeout.toMillis() + " ms; expected more than zero");
         }
     }
 }
