@@ -27,8 +27,8 @@ final class SyncLog implements SyncListener, CutOverListener {
     private final boolean logEnabled;
     private final Consumer<String> userMessages;
 
-    /** The last problem of each shard that has one. Confined to the command's thread. */
-    private final Map<String, String> problemByShard = new HashMap<>();
+    /** The last progress of each shard that had a problem. Confined to the command's thread. */
+    private final Map<String, SyncProgress.Lane> problemByShard = new HashMap<>();
 
     /** Null until the copy has begun. Confined to the command's thread. */
     private @Nullable Sync sync;
@@ -98,15 +98,26 @@ final class SyncLog implements SyncListener, CutOverListener {
     /** Logs the problems that have come or gone since the last call. The listener's events lack some, such as a broken stream. */
     void logProblemChanges(SyncProgress current) {
         for (SyncProgress.Lane progress : current.lanes()) {
-            String before = problemByShard.put(progress.shard(), progress.trouble());
-            if (logEnabled && !progress.trouble().equals(before == null ? "" : before)) {
-                if (progress.trouble().isEmpty()) {
-                    LOG.info("{}: the problem is gone", progress.shard());
-                } else {
+            SyncProgress.Lane before = problemByShard.get(progress.shard());
+            if (!progress.trouble().isEmpty()) {
+                problemByShard.put(progress.shard(), progress);
+                if (logEnabled && (before == null || !before.trouble().equals(progress.trouble()))) {
                     LOG.warn("{}: {}", progress.shard(), progress.trouble());
+                }
+            } else if (before != null && hasRecovered(before, progress)) {
+                problemByShard.remove(progress.shard());
+                if (logEnabled) {
+                    LOG.info("{}: the problem is gone", progress.shard());
                 }
             }
         }
+    }
+
+    /** A reconnect clears the problem, but does not show that data arrives again. */
+    static boolean hasRecovered(SyncProgress.Lane withProblem, SyncProgress.Lane now) {
+        return now.phase() == SyncProgress.Phase.LIVE
+                || now.applied() > withProblem.applied()
+                || now.snapshotBytes() > withProblem.snapshotBytes();
     }
 
     /**
