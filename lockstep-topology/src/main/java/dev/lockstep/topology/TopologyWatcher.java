@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.NameResolver;
 import dev.lockstep.topology.internal.StallAwareTimeout;
 import dev.lockstep.topology.internal.connect.AsyncClient;
 import dev.lockstep.topology.internal.connect.Dialer;
@@ -84,6 +85,7 @@ public final class TopologyWatcher implements AutoCloseable {
         this.schedule = schedule;
         this.deployment = deployment;
         this.nanoClock = nanoClock;
+        deployment.seeds().forEach(NameResolver::requireLookup);
         this.client = new AsyncClient(resources);
         // The boolean enables the detection of proxies that reject HELLO and CLIENT.
         this.dialer = new Dialer(

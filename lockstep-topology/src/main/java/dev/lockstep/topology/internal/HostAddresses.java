@@ -32,6 +32,8 @@ final class HostAddresses {
     private long lookupStartedAtNanos;
     /** Whether the last lookup has failed or is overdue, so that connections should not wait for the next one. */
     private boolean degraded;
+    /** Whether connections must wait for a lookup, however slow it is. */
+    private boolean lookupRequired;
     /** Why the last lookup has failed, unless the name does not exist. */
     private @Nullable String lookupError;
 
@@ -64,7 +66,11 @@ final class HostAddresses {
 
     /** Whether connections should use the last known address without waiting for DNS. */
     synchronized boolean isServingStale() {
-        return degraded && !addresses.isEmpty();
+        return degraded && !lookupRequired && !addresses.isEmpty();
+    }
+
+    synchronized void requireLookup() {
+        lookupRequired = true;
     }
 
     /** Whether to start a lookup. Those that no connection waits for are rate-limited. */
@@ -92,6 +98,7 @@ final class HostAddresses {
         addresses = List.copyOf(answer);
         failedAtNanos.keySet().removeIf(failed -> !addresses.contains(failed.getAddress()));
         degraded = false;
+        lookupRequired = false;
         lookupError = null;
     }
 
@@ -113,6 +120,7 @@ final class HostAddresses {
                     format(addresses));
         }
         degraded = true;
+        lookupRequired = false;
         lookupError = error;
     }
 

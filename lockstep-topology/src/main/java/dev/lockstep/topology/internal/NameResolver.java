@@ -72,6 +72,16 @@ public final class NameResolver extends AddressResolverGroup<InetSocketAddress> 
         }
     }
 
+    /**
+     * Makes connections wait until DNS has answered or failed. A new client cannot yet verify the server that it reaches, so a slow lookup
+     * must not lead it to an address from which the name has moved.
+     */
+    public static void requireLookup(NodeAddress seed) {
+        if (!Hosts.isIpLiteral(seed.host())) {
+            addressesOf(seed.host()).requireLookup();
+        }
+    }
+
     /** Learns from a channel that has yet to connect whether its address answers. */
     public static void observe(Channel channel) {
         channel.pipeline().addFirst(new ConnectObserver());
@@ -98,11 +108,15 @@ public final class NameResolver extends AddressResolverGroup<InetSocketAddress> 
         return connect.get().toCompletableFuture().exceptionallyCompose(failure -> {
             HostAddresses host = addressesOf(node.host());
             // An attempt can fail just before its channel closes, and then the next one goes to the same address.
-            return attempt < 2 * host.size()
-                            && host.hasUntriedAddress(node.port(), startNanos)
-                            && isUnreachable.test(failure)
-                    ? connectToAnyAddress(node, connect, isUnreachable, startNanos, attempt + 1)
-                    : CompletableFuture.failedFuture(failure);
+            if (attempt >= 2 * host.size()
+                    || !host.hasUntriedAddress(node.port(), startNanos)
+                    || !isUnreachable.test(failure)) {
+                return CompletableFuture.failedFuture(failure);
+            }
+            // The first failure counts, not that of an IPv6 address which this host cannot use anyway.
+            return connectToAnyAddress(node, connect, isUnreachable, startNanos, attempt + 1)
+                    .exceptionallyCompose(
+                            later -> CompletableFuture.failedFuture(isUnreachable.test(later) ? failure : later));
         });
     }
 

@@ -114,6 +114,23 @@ class NameResolverIT {
     }
 
     @Test
+    void a_new_client_waits_for_slow_dns_since_its_name_may_have_moved() throws Exception {
+        start(Duration.ofSeconds(20));
+        try (LocalDeployment former = LocalRedis.standalone().start()) {
+            Deployment deployment =
+                    Deployment.parse("redis://" + name + ":" + former.primary().port());
+            dns.answer("127.0.0.1");
+            TopologyWatcher.open(deployment, resources).close();
+
+            dns.answer("127.0.0.2");
+            dns.delay(Duration.ofMillis(600));
+
+            assertThatThrownBy(() -> TopologyWatcher.open(deployment, resources).close())
+                    .hasMessageContaining("connection refused");
+        }
+    }
+
+    @Test
     void every_address_of_a_name_is_tried() throws Exception {
         start(Duration.ofSeconds(20));
         try (LocalDeployment redis = LocalRedis.standalone().start();

@@ -29,6 +29,7 @@ final class NameServer implements AutoCloseable {
 
     private final DatagramSocket socket;
     private volatile Answer answer = new Answer(NXDOMAIN, List.of());
+    private volatile Duration delay = Duration.ZERO;
 
     NameServer() {
         try {
@@ -41,6 +42,10 @@ final class NameServer implements AutoCloseable {
 
     void answer(String... addresses) {
         answer = new Answer(0, List.of(addresses));
+    }
+
+    void delay(Duration next) {
+        delay = next;
     }
 
     void fail(int code) {
@@ -65,11 +70,12 @@ final class NameServer implements AutoCloseable {
                 socket.receive(query);
                 Answer current = answer;
                 if (current.code != SILENT) {
+                    Thread.sleep(delay.toMillis());
                     ByteBuffer reply = reply(query.getData(), current);
                     socket.send(new DatagramPacket(reply.array(), reply.position(), query.getSocketAddress()));
                 }
             }
-        } catch (IOException closed) {
+        } catch (IOException | InterruptedException closed) {
             // the test has ended
         }
     }
