@@ -17,6 +17,28 @@ record Footprint(Map<String, Long> counts, long heapBytes) {
     private static final String DESCRIPTORS = "descriptors";
     private static final Pattern HISTOGRAM_ROW = Pattern.compile("(?m)^ *\\d+: +(\\d+) +(\\d+) +(\\S+)");
 
+    /** What is kept on purpose, as {@code PROCESS CLASS}. */
+    private static final Pattern RECORDS = Pattern.compile(String.join(
+            "|",
+            // One entry for each replication ID, because a token or a checkpoint of any age may name it.
+            ".*\\.(HistoryGraph\\$Edge|SpoolRecord\\$Section)",
+            // The connections to fence, of the last 64 server processes.
+            "shop .*\\.LinkIdentity(\\$KillFilter)?",
+            // At most 1,000 events and 10,000 spans, the lag of seven days, and the alarms of five minutes.
+            "watch .*\\.(Event|History\\$(Span|Lag)|FailoverAlarmGrouper\\$RecentEvent)",
+            // The index of the folder, for as long as --keep says, and the recent numbers of keys.
+            "backup .*\\.(archive\\..*|KeyCountSeries\\$Sample|Position|SlotRange)"));
+
+    private static final Pattern JDK_CLASS = Pattern.compile("(\\[|java\\.|jdk\\.|sun\\.).*");
+
+    /** Of 25 failovers, this finds what stays behind after every third. */
+    private static final int GROWTH = 8;
+
+    /** The JDK's classes, such as String, are also part of the records, and of each class that is loaded late. */
+    private static final int JDK_GROWTH = 150;
+
+    private static final int JDK_GROWTH_PER_RECORD = 4;
+
     static Footprint of(long pid) throws IOException {
         Map<String, Long> counts = new TreeMap<>();
         counts.put(THREADS, entries(pid, "task"));
@@ -48,21 +70,37 @@ record Footprint(Map<String, Long> counts, long heapBytes) {
         }
     }
 
-    /** Describes each count that rose by at least {@code step} from every sample to the next. A pool that fills once does not. */
-    static List<String> growing(List<Footprint> samples, int step) {
-        return samples.get(samples.size() - 1).counts.keySet().stream()
-                .flatMap(name -> {
-                    List<Long> series = samples.stream()
-                            .map(sample -> sample.counts.getOrDefault(name, 0L))
-                            .toList();
-                    for (int i = 1; i < series.size(); i++) {
-                        if (series.get(i) - series.get(i - 1) < step) {
-                            return Stream.empty();
-                        }
-                    }
-                    return Stream.of(name + " " + series);
-                })
+    /** Describes each count that rose both from the first sample to the second, and from there to the third. A pool fills only once. */
+    static List<String> growing(String process, Footprint first, Footprint second, Footprint third) {
+        return third.counts.keySet().stream()
+                .filter(name -> second.hasMoreThan(first, process, name) && third.hasMoreThan(second, process, name))
+                .map(name ->
+                        process + " " + name + " " + List.of(first.count(name), second.count(name), third.count(name)))
                 .toList();
+    }
+
+    private boolean hasMoreThan(Footprint earlier, String process, String name) {
+        long gain = count(name) - earlier.count(name);
+        if (gain < GROWTH || isRecord(process, name)) {
+            return false;
+        }
+        return !JDK_CLASS.matcher(name).matches()
+                || gain >= JDK_GROWTH + JDK_GROWTH_PER_RECORD * (records(process) - earlier.records(process));
+    }
+
+    private long records(String process) {
+        return counts.keySet().stream()
+                .filter(name -> isRecord(process, name))
+                .mapToLong(this::count)
+                .sum();
+    }
+
+    private static boolean isRecord(String process, String name) {
+        return RECORDS.matcher(process + " " + name).matches();
+    }
+
+    private long count(String name) {
+        return counts.getOrDefault(name, 0L);
     }
 
     @Override

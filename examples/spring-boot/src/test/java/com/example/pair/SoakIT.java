@@ -44,12 +44,9 @@ import org.springframework.data.redis.listener.RedisMessageListenerContainer;
 @Tag("full")
 @EnabledIfSystemProperty(named = "lockstep.jar", matches = ".+")
 class SoakIT {
-    private static final int WARM_UP_FAILOVERS = Integer.getInteger("lockstep.warm-up", 6);
-    private static final int FAILOVERS = Integer.getInteger("lockstep.failovers", 50);
+    private static final int WARM_UP_FAILOVERS = 6;
+    private static final int FAILOVERS = 50;
     private static final int MIN_CUTS = 2_000;
-
-    /** In each half. What stays behind after every second failover is found, and so is what stays after one cut in twenty. */
-    private static final int GROWTH = FAILOVERS / 5;
 
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final Path LOGS = Path.of("target", "soak").toAbsolutePath();
@@ -116,11 +113,10 @@ class SoakIT {
             }
         }
         System.out.println("cut connections: " + cuts);
-        Map<String, List<String>> growing = new TreeMap<>();
-        samples.forEach((name, footprints) -> growing.put(name, Footprint.growing(footprints, GROWTH)));
-        growing.forEach((name, lines) -> lines.forEach(line -> System.out.println("grows in " + name + ": " + line)));
-        growing.values().removeIf(List::isEmpty);
-        assertThat(growing.keySet()).as("processes that grow").isEmpty();
+        List<String> growing = new ArrayList<>();
+        samples.forEach(
+                (name, three) -> growing.addAll(Footprint.growing(name, three.get(0), three.get(1), three.get(2))));
+        assertThat(String.join("\n", growing)).as("what grows").isEmpty();
         assertThat(cuts.values().stream().mapToLong(Long::longValue).sum()).isGreaterThanOrEqualTo(MIN_CUTS);
     }
 
@@ -180,6 +176,7 @@ class SoakIT {
                                         .toString(),
                                 "-XX:TieredStopAtLevel=1",
                                 "-XX:+UseSerialGC",
+                                "-XX:MarkSweepDeadRatio=0", // or a full collection leaves some garbage
                                 "-XX:-UsePerfData",
                                 "-Djava.io.tmpdir=" + folder,
                                 "-jar",
