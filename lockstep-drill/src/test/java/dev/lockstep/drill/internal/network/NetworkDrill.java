@@ -196,7 +196,7 @@ final class NetworkDrill {
                 promotedNanos,
                 SYNC_RESUME_LIMIT,
                 Map.of("sync", () -> testbed.copiedNanos() > promotedNanos));
-        expectRecovery("the target's power loss", offNanos, dead);
+        expect("sync has left the old target", offNanos, HANG_LIMIT, closing(dead));
         powerOffPrimary();
         return FaultKind.KILL_PRIMARY;
     }

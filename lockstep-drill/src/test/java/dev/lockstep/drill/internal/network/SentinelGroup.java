@@ -78,7 +78,11 @@ final class SentinelGroup {
     }
 
     private boolean isReplicating() {
-        return primary.redis().info("replication").split("state=online", -1).length == servers.size();
+        return servers.stream()
+                .filter(server -> server != primary)
+                .map(server -> server.redis().info("replication"))
+                .allMatch(info -> Server.field(info, "master_host").equals(primary.host.dnsName())
+                        && Server.field(info, "master_link_status").equals("up"));
     }
 
     private boolean hasReadySentinel(Server server) {

@@ -79,12 +79,13 @@ final class WritePauses {
                   srvtcpka-intvl 2s
                   srvtcpka-cnt 3
                   option tcp-check
-                  tcp-check send "AUTH %s\\r\\nINFO replication\\r\\n"
+                  tcp-check send "AUTH %s\\r\\nINFO replication\\r\\nQUIT\\r\\n"
                   tcp-check expect string role:master
-                  default-server check inter 500ms fall 3 rise 1 tcp-ut %ds on-marked-down shutdown-sessions
-                """.formatted(PORT, Network.PASSWORD, ApplicationProgram.KEEPALIVE_TIMEOUT_SECONDS)
+                  default-server check inter 500ms fall 3 rise 1 on-marked-down shutdown-sessions
+                """.formatted(PORT, Network.PASSWORD)
                 + group.hosts().stream()
-                        .map(host -> "  server " + host + " " + host.ip + ":6379\n")
+                        .map(host -> "  server " + host + " " + host.ip + ":6379 tcp-ut "
+                                + ApplicationProgram.KEEPALIVE_TIMEOUT_SECONDS + "s\n")
                         .collect(Collectors.joining());
     }
 
