@@ -270,6 +270,10 @@ public final class Generation {
         });
     }
 
+    synchronized boolean isDiscarded() {
+        return discarded;
+    }
+
     synchronized void close() throws IOException {
         if (!discarded) {
             stream.close();

@@ -197,6 +197,7 @@ public final class Spool implements AutoCloseable {
                 origin,
                 withSnapshot,
                 shared);
+        opened.removeIf(Generation::isDiscarded);
         opened.add(next);
         current = next;
         return next;

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
+import java.lang.ref.WeakReference;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -161,6 +162,20 @@ class SpoolTest {
             whole.discard("the target has it");
             await().atMost(10, TimeUnit.SECONDS).until(() -> spool.usedBytes() == 4);
             assertThat(folder.resolve("generation-000002")).doesNotExist();
+        }
+    }
+
+    @Test
+    void aDiscardedGenerationIsReleased() throws Exception {
+        try (Spool spool = Spool.open(folder, LIMITS)) {
+            WeakReference<Generation> first = new WeakReference<>(copy(spool, OLD, "first"));
+            current(spool).discard("the target has it");
+            copy(spool, NEW, "next");
+
+            await().atMost(30, TimeUnit.SECONDS).until(() -> {
+                System.gc();
+                return first.get() == null;
+            });
         }
     }
 
