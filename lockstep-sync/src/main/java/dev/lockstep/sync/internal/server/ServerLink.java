@@ -10,6 +10,7 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.EventLoop;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
@@ -20,6 +21,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -93,7 +95,8 @@ public final class ServerLink {
 
     private volatile boolean lost;
     private volatile boolean closedWithNothingPending;
-    private final AtomicBoolean bytesMoved = new AtomicBoolean();
+    private final AtomicBoolean received = new AtomicBoolean();
+    private final AtomicLong lastUnsentBytes = new AtomicLong();
 
     /** Outstanding replies, and their receiver. */
     private static final class Expected {
@@ -156,7 +159,11 @@ public final class ServerLink {
 
     /** Whether any bytes were received, or a chunk of a long write was sent, since the last call. */
     public boolean pollProgress() {
-        return bytesMoved.getAndSet(false);
+        // The promises of the writes cannot tell: with TLS, they all complete at the end.
+        ChannelOutboundBuffer outbound = channel.unsafe().outboundBuffer();
+        long unsent = outbound == null ? 0 : outbound.totalPendingWriteBytes();
+        boolean sent = unsent < lastUnsentBytes.getAndSet(unsent);
+        return received.getAndSet(false) || sent;
     }
 
     /** A buffer to write requests into, for {@link #send}. */
@@ -319,7 +326,7 @@ public final class ServerLink {
             expected.add(replies);
         }
         while (requests.readableBytes() > WRITE_CHUNK_BYTES) {
-            channel.write(requests.readRetainedSlice(WRITE_CHUNK_BYTES)).addListener(left -> bytesMoved.set(true));
+            channel.write(requests.readRetainedSlice(WRITE_CHUNK_BYTES));
         }
         channel.writeAndFlush(requests);
     }
@@ -338,7 +345,7 @@ public final class ServerLink {
     }
 
     private void onBytes(ByteBuf bytes) {
-        bytesMoved.set(true);
+        received.set(true);
         currentReadBytes += bytes.readableBytes();
         try {
             while (bytes.isReadable() && !lost) {

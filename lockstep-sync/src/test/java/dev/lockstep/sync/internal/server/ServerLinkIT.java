@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.lockstep.local.LocalDeployment;
@@ -17,6 +18,7 @@ import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.RedisCredentialsProvider;
 import io.lettuce.core.SslVerifyMode;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.netty.channel.EventLoopGroup;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -38,6 +40,8 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** One connection to a real server: which users may open it, what comes back on it, and how it ends. */
 @SuppressWarnings("deprecation") // users have such providers of credentials
@@ -250,6 +254,41 @@ class ServerLinkIT {
             open(sound, new Tls(SslVerifyMode.CA, servers.caFile(), null, null), servers)
                     .close();
             assertThatThrownBy(() -> open(sound, null, servers)).hasMessageContaining("no use of");
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aLongWriteShowsProgressBeforeItEnds(boolean tls) throws Exception {
+        try (LocalDeployment servers = LocalRedis.standalone().tls(tls).start();
+                ServerSocket relay = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            CompletableFuture<ServerLink> opening = new ServerLinkOpener(Deployment.parse(servers.uri()).toBuilder()
+                            .connectTimeout(Duration.ofMinutes(1))
+                            .build())
+                    .open(LOOPS, new NodeAddress("127.0.0.1", relay.getLocalPort()), "link-test", listener);
+            try (Socket client = relay.accept();
+                    Socket server = new Socket("127.0.0.1", servers.primary().port())) {
+                client.setReceiveBufferSize(64 << 10);
+                await().atMost(Duration.ofMinutes(1)).until(() -> {
+                    server.getOutputStream()
+                            .write(client.getInputStream()
+                                    .readNBytes(client.getInputStream().available()));
+                    client.getOutputStream()
+                            .write(server.getInputStream()
+                                    .readNBytes(server.getInputStream().available()));
+                    return opening.isDone();
+                });
+                ServerLink link = opening.join();
+                link.send(Unpooled.wrappedBuffer(new byte[64 << 20]), 1, reply -> {});
+                await().atMost(Duration.ofMinutes(1)).until(() -> !link.isWritable());
+                await().during(Duration.ofMillis(500))
+                        .atMost(Duration.ofMinutes(1))
+                        .until(() -> !link.pollProgress());
+
+                client.getInputStream().skipNBytes(16 << 20);
+
+                await().atMost(Duration.ofSeconds(20)).until(link::pollProgress);
+            }
         }
     }
 
