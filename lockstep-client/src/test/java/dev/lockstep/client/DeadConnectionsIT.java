@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.lockstep.local.Link;
 import dev.lockstep.local.LinkConnection;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -116,6 +117,39 @@ class DeadConnectionsIT {
                     });
         } finally {
             resources.shutdown();
+        }
+    }
+
+    /** The old connections resume later than new ones work, as TCP's retransmissions do. */
+    @Test
+    void aShortOutageFailsNoWriteAndLosesNoMessage() throws Exception {
+        try (Lockstep client = Lockstep.connect(redis.uri() + "?timeout=1h&keepAliveTimeout=1h");
+                var messages = client.pubSub()) {
+            CompletableFuture<String> heard = new CompletableFuture<>();
+            messages.addListener(new RedisPubSubAdapter<>() {
+                @Override
+                public void message(String channel, String message) {
+                    heard.complete(message);
+                }
+            });
+            messages.sync().subscribe("news");
+            client.primary().sync().incr("count");
+            Link link = redis.clientLink(server);
+            List<LinkConnection> old = link.connections();
+            old.forEach(LinkConnection::hold);
+            link.cut();
+            Future<Long> count = client.primary().async().incr("count");
+            server.command("PUBLISH", "news", "during the outage");
+            await().during(Duration.ofSeconds(9)).atMost(Duration.ofMinutes(1)).until(() -> !count.isDone());
+
+            link.heal();
+            await().atMost(Duration.ofMinutes(1))
+                    .until(() -> client.topology().shards().get(0).primary().reachable());
+            await().during(Duration.ofSeconds(3)).until(() -> !count.isDone());
+            old.forEach(LinkConnection::release);
+
+            assertThat(count.get(60, TimeUnit.SECONDS)).isEqualTo(2);
+            assertThat(heard.get(60, TimeUnit.SECONDS)).isEqualTo("during the outage");
         }
     }
 

@@ -38,6 +38,9 @@ final class Peer extends ChannelInboundHandlerAdapter {
         /** The TLS handshake has failed, and the socket will close. */
         void onHandshakeFailure(Peer peer, String reason);
 
+        /** The kernel has given the socket up, because the other host acknowledged nothing. The input then ends. */
+        void onTimeout(Peer peer);
+
         /** The listener must release the bytes. */
         void onBytes(Peer peer, ByteBuf bytes);
 
@@ -120,6 +123,9 @@ final class Peer extends ChannelInboundHandlerAdapter {
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
         if (cause instanceof Error) {
             LOG.warn("The connection with {} failed: {}", channel.remoteAddress(), cause.toString());
+        } else if (cause instanceof IOException
+                && String.valueOf(cause.getMessage()).contains("Connection timed out")) {
+            listener.onTimeout(this);
         } else {
             LOG.debug("The connection with {} failed", channel.remoteAddress(), cause);
         }

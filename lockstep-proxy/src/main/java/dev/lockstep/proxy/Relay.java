@@ -90,6 +90,12 @@ final class Relay implements Peer.Listener {
         }
     }
 
+    @Override
+    public void onTimeout(Peer peer) {
+        logRejection((peer == client ? "its host" : "the host of " + peer.remoteAddress())
+                + " has acknowledged nothing within keepAliveTimeout, so the connection is closed");
+    }
+
     /** Connects, waits or gives up, by the route's present state. */
     void advance(long nowNanos) {
         PrimaryVerifier latest = route.target();

@@ -25,8 +25,7 @@ final class ServerDialer {
 
     ServerDialer(Deployment deployment, boolean withCertificate, EventLoop loop, AddressResolverGroup<?> resolver) {
         tls = TlsContext.toServers(deployment, withCertificate);
-        // Less than the timeout, so that a client can be connected again within it.
-        keepAlive = TcpKeepAlive.of(deployment.keepAliveTimeout().dividedBy(5).multipliedBy(4));
+        keepAlive = TcpKeepAlive.of(deployment);
         bootstrap = new Bootstrap()
                 .group(loop)
                 .channelFactory((ChannelFactory<Channel>) Transport::newSocket)

@@ -2,6 +2,7 @@ package dev.lockstep.client.internal.path;
 
 import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.client.internal.link.ReachedServer;
+import dev.lockstep.client.internal.link.RetransmissionWait;
 import dev.lockstep.client.internal.route.RoutingTable;
 import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.client.internal.runtime.Backoff;
@@ -87,6 +88,7 @@ public final class PubSubConnections {
         /** Collects the other shards' keyspace notifications. Null outside a cluster, and if the connection has a slot. */
         volatile @Nullable KeyspaceNotifications<?, ?> notifications;
 
+        private final RetransmissionWait retransmission = new RetransmissionWait();
         private int unansweredTicks;
 
         Entry(int slot, RedisURI uri, FollowingPubSub<?, ?> connection, ShardRoute shard) {
@@ -100,12 +102,19 @@ public final class PubSubConnections {
 
         /** Sends a PING after a silent tick. Reconnects if the silence lasts although the server answers the topology's probes. */
         synchronized void onSilence(int silentTicks) {
+            if (silentTicks <= 1) {
+                retransmission.reset();
+            }
             if (silentTicks == 1) {
                 Future<String> unused = connection.ping();
             }
+            boolean hasRetransmitted =
+                    retransmission.isOver(shard.context, address(), TimeUnit.SECONDS.toNanos(silentTicks));
             unansweredTicks = silentTicks > 1 && shard.context.isReachable(address()) ? unansweredTicks + 1 : 0;
-            if (unansweredTicks == MAX_UNANSWERED_TICKS) {
-                log.info("The connection for messages to {} has gone silent; reconnecting", address());
+            if (unansweredTicks >= MAX_UNANSWERED_TICKS && hasRetransmitted) {
+                log.warn(
+                        "The connection for messages to {} has gone silent, so messages may be lost. Reconnecting",
+                        address());
                 endpoint(this).disconnect();
             }
         }

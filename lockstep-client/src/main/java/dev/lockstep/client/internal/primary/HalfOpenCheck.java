@@ -4,6 +4,7 @@ import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.command.InternalCommands;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ReachedServer;
+import dev.lockstep.client.internal.link.RetransmissionWait;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.runtime.Connection;
 import dev.lockstep.topology.internal.ErrorReplies;
@@ -41,6 +42,7 @@ final class HalfOpenCheck {
     private static final long PROBE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final ShardContext shard;
+    private final RetransmissionWait retransmission = new RetransmissionWait();
 
     /** Identifies the running probe; null if there is none. */
     private @Nullable Object currentProbe;
@@ -55,6 +57,7 @@ final class HalfOpenCheck {
 
     /** Returns whether the link should be closed, and starts a probe if needed. Runs on its event loop. */
     synchronized boolean isHalfOpen(NodeLink link, long unresponsiveNanos) {
+        boolean hasRetransmitted = retransmission.isOver(shard, link.address, unresponsiveNanos);
         if (unresponsiveNanos <= ShardContext.HALF_OPEN_AFTER_NANOS || !shard.isReachable(link.address)) {
             return false;
         }
@@ -68,6 +71,9 @@ final class HalfOpenCheck {
         if (unresponsiveNanos <= ShardContext.HALF_OPEN_AFTER_NANOS + bytes * NANOS_PER_BYTE) {
             return false;
         }
+        if (!hasRetransmitted && unanswered.stream().anyMatch(LossOutcome::failsIfLost)) {
+            return false;
+        }
         if (probeSucceededAtNanos != null) {
             return nowNanos - probeSucceededAtNanos >= GRACE_NANOS;
         }
@@ -78,7 +84,7 @@ final class HalfOpenCheck {
     }
 
     private void startProbe(NodeLink link, List<ByteBuffer> keys, long nowNanos) {
-        reset();
+        cancelProbe();
         Object probe = new Object();
         currentProbe = probe;
         probeStartedAtNanos = nowNanos;
@@ -154,6 +160,11 @@ final class HalfOpenCheck {
 
     /** Cancels any probe, because the link has replied or is lost. */
     synchronized void reset() {
+        retransmission.reset();
+        cancelProbe();
+    }
+
+    private void cancelProbe() {
         currentProbe = null;
         probeSucceededAtNanos = null;
         if (probeConnection != null) {

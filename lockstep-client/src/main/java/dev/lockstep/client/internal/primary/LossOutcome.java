@@ -45,10 +45,18 @@ enum LossOutcome {
     }
 
     static LossOutcome of(Attempt attempt, Call call) {
-        Kind kind = call.traits.isRead()
+        return of(kindOf(call), attempt.mayHaveBeenSent(), call.isDone());
+    }
+
+    /** Whether this call, which is written and unanswered, cannot be sent again. */
+    static boolean failsIfLost(Call call) {
+        return kindOf(call) == Kind.OTHER_WRITE;
+    }
+
+    private static Kind kindOf(Call call) {
+        return call.traits.isRead()
                 ? Kind.READ
                 : call.traits.isRepeatable(call.request) ? Kind.REPEATABLE_WRITE : Kind.OTHER_WRITE;
-        return of(kind, attempt.mayHaveBeenSent(), call.isDone());
     }
 
     boolean needsFence() {
