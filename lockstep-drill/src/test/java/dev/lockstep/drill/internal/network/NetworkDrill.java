@@ -81,8 +81,7 @@ final class NetworkDrill {
         for (String fault : faults) {
             say("fault: " + fault);
             long fromNanos = now();
-            // The checkers know a fault by its traits, so each returns the kind of the client's drill that has the
-            // same.
+            // The checkers need a fault's traits, so each returns its nearest kind in the client's drill.
             FaultKind kind = switch (fault) {
                 case "healthy" -> healthy();
                 case "power-loss" -> powerLoss();
@@ -271,7 +270,7 @@ final class NetworkDrill {
 
     /**
      * After the failover, a foreign server with the same password, certificate and keys has the old primary's address. The client checks
-     * a replica's history behind its reads, so reads may arrive there. The checkers would find a value that it took from there.
+     * a replica's history behind its reads, so reads may arrive there. The checkers would find a value that it accepted.
      */
     private FaultKind reusedAddress() throws InterruptedException {
         Server foreign = new Server(network.addHost("foreign"), network.tls).start(null);
