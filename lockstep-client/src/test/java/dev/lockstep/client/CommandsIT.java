@@ -254,7 +254,7 @@ class CommandsIT {
                         cache.primary().within(Duration.ofMillis(200)).sync().blpop(30, "late"))
                 .isInstanceOf(OutcomeUnknownException.class)
                 .hasMessageContaining("BLPOP was sent to")
-                .hasMessageContaining("200 ms");
+                .hasMessageContaining("200 ms. To block for longer");
 
         await().atMost(Duration.ofSeconds(10)).until(() -> !clients().contains("cmd=blpop"));
         cache.primary().sync().rpush("late", "job");

@@ -43,6 +43,10 @@ record DnsLookup(AddressResolver<?> resolver, Executor executor) {
     private static final Pattern NO_SUCH_NAME = Pattern.compile(
             "NXDOMAIN|Name or service not known|Name does not resolve|nodename nor servname|No such host is known");
 
+    /** How Netty, glibc and musl say that no name server has given an answer. */
+    private static final Pattern UNANSWERED =
+            Pattern.compile("timed out|Temporary failure in name resolution|Try again");
+
     static DnsLookup of(AddressResolverGroup<?> resolvers, EventExecutor eventLoop) {
         return resolvers instanceof DefaultAddressResolverGroup
                 ? new DnsLookup(resolvers.getResolver(ImmediateEventExecutor.INSTANCE), BLOCKING_LOOKUPS)
@@ -61,11 +65,12 @@ record DnsLookup(AddressResolver<?> resolver, Executor executor) {
         String spelling = host.spelling();
         return lookUp(spelling, name, host)
                 .exceptionallyCompose(
-                        failure -> spelling.equals(name) || isTimeout(failure) // one timeout is long enough
+                        failure -> spelling.equals(name) || isUnanswered(failure) // one timeout is long enough
                                 ? CompletableFuture.failedFuture(failure)
                                 : lookUp(name, name, host))
                 .whenComplete((done, failure) -> {
-                    if (failure == null) {
+                    // The JDK repeats a cached failure with only the name, so what it said first still holds.
+                    if (failure == null || Causes.rootMessage(failure).equalsIgnoreCase(name)) {
                         return;
                     }
                     if (NO_SUCH_NAME.matcher(Causes.rootMessage(failure)).find()) {
@@ -115,18 +120,18 @@ record DnsLookup(AddressResolver<?> resolver, Executor executor) {
         }
     }
 
-    private static boolean isTimeout(Throwable failure) {
-        return Causes.rootMessage(failure).contains("timed out");
+    private static boolean isUnanswered(Throwable failure) {
+        return UNANSWERED.matcher(Causes.rootMessage(failure)).find();
     }
 
     /** Netty's own text for a timeout has several lines of packet fields. */
     private static String describe(Throwable failure) {
-        return isTimeout(failure) ? "no name server answers" : Causes.rootMessage(failure);
+        return isUnanswered(failure) ? "no name server gives an answer" : Causes.rootMessage(failure);
     }
 
     static UnknownHostException unknownHost(String name, @Nullable Throwable failure) {
         UnknownHostException reported = Causes.find(failure, UnknownHostException.class);
-        if (reported != null && !isTimeout(reported)) {
+        if (reported != null && !isUnanswered(reported)) {
             return reported;
         }
         return new UnknownHostException(

@@ -155,9 +155,12 @@ final class HostAddresses {
     }
 
     /** What a message about a failed connection should add, in parentheses after a space; empty if DNS played no part. */
-    synchronized String describe() {
+    synchronized String describe(int port) {
         if (!degraded) {
-            return addresses.size() > 1 ? " (at " + format(addresses) + ")" : "";
+            List<InetAddress> failed = addresses.stream()
+                    .filter(address -> failedAtNanos.containsKey(new InetSocketAddress(address, port)))
+                    .toList();
+            return addresses.size() > 1 && !failed.isEmpty() ? " (at " + format(failed) + ")" : "";
         }
         String cause = lookupError == null ? "DNS has not answered" : "DNS fails: " + lookupError;
         return " (" + cause + (addresses.isEmpty() ? "" : "; its last known address is " + format(addresses)) + ")";

@@ -52,17 +52,27 @@ public final class NameResolver extends AddressResolverGroup<InetSocketAddress> 
         this.delegate = delegate;
     }
 
-    /** The resolver for these resources. One that the application has written is returned as it is, since it may be case-sensitive. */
+    /**
+     * The resolver for these resources. One of Netty's that the application has configured makes the lookups. One that the application has
+     * written is returned as it is, since it may be case-sensitive.
+     */
     public static AddressResolverGroup<?> of(ClientResources resources) {
         AddressResolverGroup<?> configured = resources.addressResolverGroup();
-        boolean standard = configured instanceof DefaultAddressResolverGroup
-                || configured.getClass().getName().equals("io.netty.resolver.dns.DnsAddressResolverGroup");
-        return standard ? new NameResolver(configured) : configured;
+        if (configured.equals(DefaultClientResources.DEFAULT_ADDRESS_RESOLVER_GROUP)
+                || configured instanceof DefaultAddressResolverGroup) {
+            return standard();
+        }
+        return configured.getClass().getName().equals("io.netty.resolver.dns.DnsAddressResolverGroup")
+                ? new NameResolver(configured)
+                : configured;
     }
 
-    /** The resolver of a client with default resources. It needs event loops of Lettuce's transport. */
+    /**
+     * Makes its lookups through the JDK, as the rest of the application does. Lettuce's default, Netty's DNS client, misses changes of
+     * {@code /etc/hosts}, and the system's other sources of names.
+     */
     public static AddressResolverGroup<?> standard() {
-        return new NameResolver(DefaultClientResources.DEFAULT_ADDRESS_RESOLVER_GROUP);
+        return new NameResolver(DefaultAddressResolverGroup.INSTANCE);
     }
 
     /** Makes the next lookup of this host miss the caches. */
@@ -124,7 +134,7 @@ public final class NameResolver extends AddressResolverGroup<InetSocketAddress> 
     public static String describe(NodeAddress node) {
         return Hosts.isIpLiteral(node.host()) || node.isLoopback()
                 ? ""
-                : addressesOf(node.host()).describe();
+                : addressesOf(node.host()).describe(node.port());
     }
 
     private static HostAddresses addressesOf(String host) {

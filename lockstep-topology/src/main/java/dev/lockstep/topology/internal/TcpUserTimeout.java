@@ -1,8 +1,11 @@
 package dev.lockstep.topology.internal;
 
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelException;
+import io.netty.channel.ChannelOption;
 import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.channel.epoll.EpollTcpInfo;
+import io.netty.channel.unix.IntegerUnixChannelOption;
 import java.time.Duration;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -16,6 +19,12 @@ import java.util.concurrent.TimeUnit;
 final class TcpUserTimeout implements Runnable {
 
     private static final int CHECKS_PER_TIMEOUT = 3;
+
+    /** Since Linux 6.15. It caps the pause between retransmissions, and between the probes of a peer that does not read. */
+    private static final ChannelOption<Integer> TCP_RTO_MAX_MS = new IntegerUnixChannelOption("TCP_RTO_MAX_MS", 6, 44);
+
+    private static final int MIN_RTO_MAX_MILLIS = 1_000;
+    private static final int MAX_RTO_MAX_MILLIS = 120_000;
 
     private final EpollSocketChannel channel;
     private final int timeoutMillis;
@@ -33,7 +42,14 @@ final class TcpUserTimeout implements Runnable {
             return;
         }
         int timeoutMillis = Math.toIntExact(timeout.toMillis());
-        long periodMillis = timeoutMillis / CHECKS_PER_TIMEOUT;
+        int periodMillis = timeoutMillis / CHECKS_PER_TIMEOUT;
+        try {
+            channel.config()
+                    .setOption(
+                            TCP_RTO_MAX_MS, Math.max(MIN_RTO_MAX_MILLIS, Math.min(periodMillis, MAX_RTO_MAX_MILLIS)));
+        } catch (ChannelException olderKernel) {
+            // The pauses grow to two minutes.
+        }
         Future<?> checks = channel.eventLoop()
                 .scheduleWithFixedDelay(
                         new TcpUserTimeout(channel, timeoutMillis), periodMillis, periodMillis, TimeUnit.MILLISECONDS);
@@ -44,8 +60,9 @@ final class TcpUserTimeout implements Runnable {
     public void run() {
         if (channel.isActive()) {
             EpollTcpInfo info = channel.tcpInfo();
-            // One unanswered probe may still be in flight.
-            boolean missesPackets = info.retransmits() > 0 || info.probes() > 1;
+            // For a peer that does not read, the option takes effect at the next probe. So two lost ones are not
+            // enough.
+            boolean missesPackets = info.retransmits() > 0 || info.probes() > 2;
             if (missesPackets != enabled) {
                 enabled = missesPackets;
                 channel.config().setTcpUserTimeout(enabled ? timeoutMillis : 0);

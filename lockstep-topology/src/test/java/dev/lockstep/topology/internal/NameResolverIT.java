@@ -110,7 +110,7 @@ class NameResolverIT {
         dns.fail(NameServer.SILENT);
 
         assertThatThrownBy(() -> TopologyWatcher.open(Deployment.parse("redis://" + name), resources))
-                .hasMessageContaining("its host name does not resolve (DNS fails: no name server answers)");
+                .hasMessageContaining("its host name does not resolve (DNS fails: no name server gives an answer)");
     }
 
     @Test

@@ -7,7 +7,6 @@ import dev.lockstep.topology.NodeAddress;
 import io.lettuce.core.resource.ClientResources;
 import io.netty.channel.DefaultEventLoop;
 import io.netty.resolver.AddressResolverGroup;
-import io.netty.resolver.DefaultAddressResolverGroup;
 import io.netty.resolver.NoopAddressResolverGroup;
 import io.netty.util.concurrent.ScheduledFuture;
 import java.net.InetSocketAddress;
@@ -88,6 +87,8 @@ class NameResolverTest {
     }
 
     static final class Lookups {
+        private static final ClientResources RESOURCES = ClientResources.create();
+
         public static void main(String[] args) throws Exception {
             Path hosts = Path.of(args[0]);
             NodeAddress name = new NodeAddress("cache.example", 6379);
@@ -111,7 +112,7 @@ class NameResolverTest {
         }
 
         private static void print(NodeAddress name) throws Exception {
-            AddressResolverGroup<?> names = new NameResolver(DefaultAddressResolverGroup.INSTANCE);
+            AddressResolverGroup<?> names = NameResolver.of(RESOURCES);
             // Without a timer, a slow lookup does not fall back to the last address.
             DefaultEventLoop executor = new DefaultEventLoop() {
                 @Override

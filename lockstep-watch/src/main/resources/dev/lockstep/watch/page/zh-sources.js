@@ -135,7 +135,7 @@ its successor has been gone for 10 s
     它的继任者已消失 10 秒
 it has restarted, or another server has taken its address
     它已重启，或者另一台服务器占用了它的地址
-no name server answers
+no name server gives an answer
     没有域名服务器应答
 DNS cannot resolve {}
     DNS 无法解析 {1}

@@ -443,6 +443,8 @@ public final class Call {
             abort(
                     when + ". " + BLOCKED_LOOP_HINT,
                     "the thread that would send it and bring its answer did not get to it");
+        } else if (state == SENT && traits.blocks(request)) {
+            abort(when + ". To block for longer, use a view with a longer timeout, from within(…)", "");
         } else {
             abort(when, target == null ? "its turn did not come" : target.waitReason());
         }
