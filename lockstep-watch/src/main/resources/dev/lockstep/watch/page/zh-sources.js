@@ -291,6 +291,14 @@ no use of {}: {}
     {1} 无法保存快照（rdb_last_bgsave_status:err），原因见它的日志
 Give its folder (CONFIG GET dir) room and write access, or set repl-diskless-sync to yes there
     请保证它的目录（CONFIG GET dir）有空间且可写，或者把它的 repl-diskless-sync 设为 yes
+Otherwise check the network
+    否则请检查网络
+{} has not begun its snapshot
+    {1} 尚未开始生成快照
+It may still be writing another one
+    它可能仍在写另一个快照
+If that one's receiver is gone, repl-timeout ends it
+    如果那个快照的接收方已消失，repl-timeout 会结束它
 the snapshot of {} broke off: {}
     {1} 的快照中断了：{2}
 If that happens again, the server's log says why, such as no memory for the fork, or client-output-buffer-limit replica

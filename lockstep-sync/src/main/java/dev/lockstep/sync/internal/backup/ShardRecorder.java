@@ -20,6 +20,7 @@ import dev.lockstep.sync.internal.source.PsyncSource;
 import dev.lockstep.sync.internal.source.SourceListener;
 import dev.lockstep.sync.internal.source.SourceState;
 import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.sync.internal.spool.SnapshotAbandonedException;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
 import dev.lockstep.sync.internal.spool.StreamStart;
@@ -189,7 +190,7 @@ final class ShardRecorder {
                     resuming = false; // on a full disk it can resume only after old runs are deleted
                     if (!stopped) {
                         warn(
-                                e instanceof IOException
+                                e instanceof IOException && !(e instanceof SnapshotAbandonedException)
                                         ? "cannot be written: " + e.getMessage()
                                         : "is held up: " + e.getMessage());
                         long tooFewBytes = Math.min(freeBytesBefore, freeBytes());

@@ -60,6 +60,9 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     /** After so many silent ticks a node counts as dead if it answers no other connection either. */
     private static final int MIN_SILENT_TICKS = 2;
 
+    /** Longer than the default repl-diskless-sync-delay. */
+    private static final int REPORT_UNANSWERED_SECONDS = 15;
+
     private static final String INVALID_PORT = "65536";
     private static final int FIRST_ACKNOWLEDGEMENTS = 20;
     private static final int FIRST_ACKNOWLEDGEMENT_MILLIS = 50;
@@ -264,6 +267,13 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         // Without the command, whose name is a secret if the server has renamed it.
         LOG.debug("Waiting for {} to answer PSYNC", node);
         link().stream(command, this::onBytes);
+        loop.schedule(this::reportIfUnanswered, REPORT_UNANSWERED_SECONDS, TimeUnit.SECONDS);
+    }
+
+    private void reportIfUnanswered() {
+        if (!isEnded() && !streaming && !receivingSnapshot) {
+            listener.onPaused(PsyncRefusal.unanswered(node));
+        }
     }
 
     private void onBytes(ByteBuf bytes) {
@@ -462,7 +472,10 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
             return millis + " ms, although it has new data";
         }
         // A frozen server closes no connection. A healthy one may be silent for repl-ping-replica-period, 10 s.
-        return silentTicks >= MIN_SILENT_TICKS && !owner.nodes().isReachable(node)
+        // A stream can be continued, but a snapshot would have to begin again, so it outlasts a short outage.
+        boolean mayResume =
+                receivingSnapshot && millis < owner.keepAliveTimeout().toMillis();
+        return silentTicks >= MIN_SILENT_TICKS && !mayResume && !owner.nodes().isReachable(node)
                 ? millis + " ms, and answers nobody else"
                 : null;
     }

@@ -20,7 +20,12 @@ final class PsyncRefusal {
                         + " (CONFIG GET dir) room and write access, or set repl-diskless-sync to yes there"
                 : "the snapshot of " + node + " broke off: " + reason
                         + ". If that happens again, the server's log says why,"
-                        + " such as no memory for the fork, or client-output-buffer-limit replica";
+                        + " such as no memory for the fork, or client-output-buffer-limit replica. Otherwise check the network";
+    }
+
+    static String unanswered(NodeAddress node) {
+        return node
+                + " has not begun its snapshot. It may still be writing another one. If that one's receiver is gone, repl-timeout ends it";
     }
 
     static String legacySyncReply(NodeAddress node) {

@@ -31,7 +31,7 @@ public interface SourceListener {
     /** A node refused the connection. The source retries; some refusals need an operator to fix their cause first. */
     default void onRefused(String reason) {}
 
-    /** Nothing is received for now, so that nothing is lost: the spool is full, or cannot be written. */
+    /** Nothing is received for now: the spool is full or cannot be written, or the node has not begun its snapshot. */
     default void onPaused(String reason) {}
 
     /** The source has stopped for good. */

@@ -147,7 +147,7 @@ public final class SnapshotFile implements SnapshotBytes {
                 wait();
             }
             if (abandonReason != null) {
-                throw new IOException("The snapshot was given up: " + abandonReason);
+                throw new SnapshotAbandonedException(abandonReason);
             }
             if (position >= receivedBytes) {
                 return -1;

@@ -239,6 +239,33 @@ class PsyncSourceTest {
     }
 
     @Test
+    void aSnapshotOutlastsAShortOutage() throws Exception {
+        try (Peer peer = new Peer(command -> answer(command, "+FULLRESYNC " + ID + " 100\r\n$10\r\nhalf"))) {
+            PsyncSource.NodeSelector unreachable = new PsyncSource.NodeSelector() {
+                @Override
+                public NodeAddress get() {
+                    return peer.address();
+                }
+
+                @Override
+                public boolean isReachable(NodeAddress node) {
+                    return !peer.heard.contains("PSYNC ? -1");
+                }
+            };
+            try (Received received = new Received(
+                    Deployment.parse("redis://127.0.0.1?keepAliveTimeout=300ms"),
+                    unreachable,
+                    folder,
+                    Received.LARGE,
+                    impatient())) {
+                received.awaitTold("disconnected", 1);
+                assertThat(received.told)
+                        .anyMatch(text -> text.contains("has sent nothing for 300 ms, and answers nobody else"));
+            }
+        }
+    }
+
+    @Test
     void whatCannotBeWrittenIsNotLost() throws Exception {
         String text = "x".repeat(10_000);
         AtomicInteger sent = new AtomicInteger();
