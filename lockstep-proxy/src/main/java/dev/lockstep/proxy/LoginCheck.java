@@ -3,9 +3,12 @@ package dev.lockstep.proxy;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.ErrorReplies;
 import io.lettuce.core.RedisCredentials;
 import io.netty.channel.EventLoop;
+import java.net.ConnectException;
 import java.net.InetSocketAddress;
+import java.net.NoRouteToHostException;
 import java.security.cert.Certificate;
 import java.util.EnumMap;
 import java.util.Map;
@@ -33,18 +36,26 @@ final class LoginCheck {
         this.ofSentinels = ofSentinels;
     }
 
-    /** Completes on the event loop with a warning for each risk. A server that does not answer shows none. */
+    /** Completes on the event loop with a warning for each risk. A server that accepts the connection but does not answer shows none. */
     CompletableFuture<Map<ProxyRisk, String>> run(NodeAddress server) {
         return deployment
                 .resolveCredentials()
                 .handleAsync(
                         (login, cause) -> cause == null
-                                ? logIn(server, login)
+                                ? logInWithRetry(server, login)
                                 : CompletableFuture.completedFuture(Map.of(
                                         ProxyRisk.LOGIN,
                                         "The proxy cannot read its login: " + Causes.rootMessage(cause))),
                         loop)
                 .thenCompose(warnings -> warnings);
+    }
+
+    /** Tries twice, since one lost packet makes a connect time out. */
+    private CompletableFuture<Map<ProxyRisk, String>> logInWithRetry(NodeAddress server, RedisCredentials login) {
+        return logIn(server, login)
+                .thenCompose(warnings -> warnings.containsKey(ProxyRisk.CONNECT)
+                        ? logIn(server, login)
+                        : CompletableFuture.completedFuture(warnings));
     }
 
     private CompletableFuture<Map<ProxyRisk, String>> logIn(NodeAddress server, RedisCredentials login) {
@@ -59,13 +70,25 @@ final class LoginCheck {
                     return ofSentinels ? connection.send("PING") : connection.send("INFO", "server");
                 })
                 .thenApply(reply -> warnings(server, reply, connection.tlsSession()))
-                .exceptionally(cause -> Causes.find(cause, SSLHandshakeException.class) == null
-                        ? Map.of()
-                        : Map.of(
-                                ProxyRisk.CERTIFICATE,
-                                "The TLS handshake with " + server + " fails (" + Causes.rootMessage(cause)
-                                        + "). Check its certificate, and caFile, certFile and keyFile in the URI"))
+                .exceptionally(cause -> warnings(server, cause))
                 .whenComplete((warnings, cause) -> connection.close());
+    }
+
+    private static Map<ProxyRisk, String> warnings(NodeAddress server, Throwable failure) {
+        if (Causes.find(failure, SSLHandshakeException.class) != null) {
+            return Map.of(
+                    ProxyRisk.CERTIFICATE,
+                    "The TLS handshake with " + server + " fails (" + Causes.rootMessage(failure)
+                            + "). Check its certificate, and caFile, certFile and keyFile in the URI");
+        }
+        return failure.getCause() instanceof ConnectException || failure.getCause() instanceof NoRouteToHostException
+                ? Map.of(ProxyRisk.CONNECT, takesNoConnections(server, Causes.rootMessage(failure)))
+                : Map.of();
+    }
+
+    static String takesNoConnections(NodeAddress server, String reason) {
+        return "Server " + server + " answers on open connections, but takes no new ones (" + reason
+                + "). Check the firewall, and the server's bind and maxclients";
     }
 
     private boolean isRefusal(String reply) {
@@ -83,6 +106,9 @@ final class LoginCheck {
                     (ofSentinels ? "Sentinel " : "Server ") + server + " refuses the proxy's login ("
                             + reply.substring(1) + "), so the proxy may not follow the next failover."
                             + " Correct the proxy's password, or the user on that server");
+        }
+        if (ErrorReplies.isMaxClients(reply)) {
+            warnings.put(ProxyRisk.CONNECT, takesNoConnections(server, reply.substring(1)));
         }
         String expiry = tls == null ? null : expiryWarning(server, tls);
         if (expiry != null) {

@@ -18,6 +18,7 @@ final class PrimaryRoute {
     private static final Logger LOG = LoggerFactory.getLogger(PrimaryRoute.class);
     private static final long MIN_RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long REFUSED_RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long CONNECT_FAILURE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final PrimaryVerifier.Context context;
     private final TopologyWatcher watcher;
@@ -35,6 +36,11 @@ final class PrimaryRoute {
     private boolean paused;
     private long primaryChanges;
     private volatile String problem = "";
+    private @Nullable ConnectFailure connectFailure;
+    private volatile @Nullable String connectProblem;
+
+    /** When the connects to the primary began to fail, and when one last did. */
+    private record ConnectFailure(long firstNanos, long lastNanos) {}
 
     /** @param onChange asks for a call of {@link #update} */
     PrimaryRoute(PrimaryVerifier.Context context, Runnable onChange) {
@@ -76,6 +82,9 @@ final class PrimaryRoute {
             setUnavailable("The primary " + address + " cannot be probed: " + primary.problem() + successorProblems());
         } else if (verifier != null && verifier.isVerified()) {
             setAvailable(address);
+            if (connectFailure != null && nowNanos - connectFailure.lastNanos > CONNECT_FAILURE_NANOS) {
+                onConnectSucceeded(); // no client waits any more, so nothing would show the end of the fault
+            }
         } else if (verifierFailure == null) {
             available = null;
         } else {
@@ -134,6 +143,7 @@ final class PrimaryRoute {
     private void setAvailable(NodeAddress address) {
         if (!address.equals(available)) {
             LOG.info("Connections go to {}", address);
+            onConnectSucceeded();
             available = address;
             problem = "";
             firstPrimary.complete(address);
@@ -146,6 +156,22 @@ final class PrimaryRoute {
         }
         available = null;
         problem = reason;
+    }
+
+    /** The primary counts as unavailable once connects have failed for a while. Relays go on trying. */
+    void onConnectFailed(Throwable cause, long nowNanos) {
+        connectFailure = new ConnectFailure(connectFailure == null ? nowNanos : connectFailure.firstNanos, nowNanos);
+        if (available != null
+                && connectProblem == null
+                && nowNanos - connectFailure.firstNanos > CONNECT_FAILURE_NANOS) {
+            connectProblem = LoginCheck.takesNoConnections(available, Causes.rootMessage(cause));
+            LOG.warn("{}. New connections wait", connectProblem);
+        }
+    }
+
+    void onConnectSucceeded() {
+        connectFailure = null;
+        connectProblem = null;
     }
 
     /** Where new connections go; null if they must wait. */
@@ -165,7 +191,7 @@ final class PrimaryRoute {
 
     @Nullable
     NodeAddress available() {
-        return available;
+        return connectProblem == null ? available : null;
     }
 
     /** Whether established connections hold their requests back. */
@@ -184,7 +210,8 @@ final class PrimaryRoute {
 
     /** Why new connections wait. Thread-safe. */
     String problem() {
-        return problem;
+        String ofConnects = connectProblem;
+        return ofConnects != null && problem.isEmpty() ? ofConnects : problem;
     }
 
     void close() {

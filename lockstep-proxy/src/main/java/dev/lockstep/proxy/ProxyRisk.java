@@ -15,5 +15,7 @@ public enum ProxyRisk {
     /** The primary answers, but may have been replaced behind a network partition. */
     ISOLATION,
     /** A certificate of the proxy or of a server expires soon, or is not accepted. */
-    CERTIFICATE
+    CERTIFICATE,
+    /** A server answers on open connections, but takes no new ones. */
+    CONNECT
 }

@@ -126,7 +126,12 @@ final class Relay implements Peer.Listener {
             return;
         }
         connected.addListener(done -> {
-            if (!done.isSuccess()) {
+            if (done.isSuccess()) {
+                route.onConnectSucceeded();
+            } else {
+                if (peer == server) { // otherwise this relay has cancelled the connect
+                    route.onConnectFailed(done.cause(), System.nanoTime());
+                }
                 onConnected(peer, false);
             }
         });

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -89,7 +90,18 @@ final class RiskMonitor {
             }
             case ISOLATION -> isolation();
             case CERTIFICATE -> certFileWarning != null ? certFileWarning : firstChecked(risk);
+            case CONNECT -> takesNoConnections(shard);
         };
+    }
+
+    /** Ignores a node that is down altogether, which is no hidden risk. */
+    private @Nullable String takesNoConnections(Shard shard) {
+        return shard.nodes()
+                .filter(Node::reachable)
+                .flatMap(node -> Stream.ofNullable(
+                        checked.getOrDefault(node.address(), Map.of()).get(ProxyRisk.CONNECT)))
+                .findFirst()
+                .orElse(null);
     }
 
     private @Nullable String firstChecked(ProxyRisk risk) {

@@ -52,6 +52,27 @@ class RisksIT {
     }
 
     @Test
+    void aPrimaryThatTakesNoNewConnectionsIsReported() throws Exception {
+        try (LocalDeployment redis = LocalRedis.standalone().start();
+                Warnings log = new Warnings();
+                Proxy proxy = Proxy.start(settings(redis));
+                Wire open = new Wire(proxy)) {
+            int port = redis.primary().port();
+            assertThat(open.call("CONFIG SET bind 127.0.0.9")).isEqualTo("+OK");
+
+            until(() -> proxy.risks().contains(ProxyRisk.CONNECT));
+            try (Wire waiting = new Wire(proxy)) {
+                waiting.send("PING");
+                log.await(":" + port + " answers on open connections", "New connections wait");
+                assertThat(proxy.status().primary()).isNull();
+
+                open.call("CONFIG SET bind 127.0.0.1");
+                until(() -> proxy.status().primary() != null && proxy.risks().isEmpty());
+            }
+        }
+    }
+
+    @Test
     void aUserThatAReplicaLacksIsReportedUntilItIsThere() throws Exception {
         try (LocalDeployment redis = LocalRedis.sentinel().start();
                 Warnings log = new Warnings()) {
