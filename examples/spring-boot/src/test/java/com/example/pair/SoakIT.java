@@ -138,6 +138,7 @@ class SoakIT {
                 "spring.data.redis.password=secret",
                 "spring.main.sources=" + Subscriber.class.getName(),
                 "lockstep.near-cache.prices.entries=100",
+                "server.tomcat.processor-cache=0", // this pool would grow with each new peak of requests
                 "server.tomcat.threads.max=16",
                 "server.tomcat.threads.min-spare=16"));
         shop = new ShopProcess(Variant.GUIDE, properties, shopClassPath());
