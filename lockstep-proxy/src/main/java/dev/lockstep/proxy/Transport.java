@@ -23,7 +23,7 @@ import java.util.Map;
 
 /** Creates the proxy's sockets: with epoll where its native library loads, since only it can limit unacknowledged data, or else with NIO. */
 final class Transport {
-    /** Lettuce's choice, so that its switch turns epoll off for the whole process. */
+    /** Lettuce's choice, because its DNS resolver opens sockets on the proxy's event loop. */
     private static final boolean EPOLL = EpollProvider.isAvailable();
 
     private static final int O_NONBLOCK = 0x800;

@@ -82,7 +82,7 @@ record DnsLookup(AddressResolver<?> resolver, Executor executor) {
     }
 
     /** Asks for one address first. The whole list is cached by then, or else waits for IPv6 answers that some networks drop. */
-    private CompletableFuture<Void> lookUp(String spelling, String name, HostAddresses host) {
+    CompletableFuture<Void> lookUp(String spelling, String name, HostAddresses host) {
         SocketAddress query = InetSocketAddress.createUnresolved(spelling, 0);
         return this.<SocketAddress>call(() -> resolver.resolve(query)).thenCompose(first -> {
             host.onFirstAddress(withName(name, first));

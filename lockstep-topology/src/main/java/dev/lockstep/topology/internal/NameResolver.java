@@ -48,8 +48,12 @@ public final class NameResolver extends AddressResolverGroup<InetSocketAddress> 
 
     private final AddressResolverGroup<?> delegate;
 
-    NameResolver(AddressResolverGroup<?> delegate) {
+    /** Is asked as well if the delegate is slow and no address is known. Only its successes count. */
+    private final @Nullable AddressResolverGroup<?> backup;
+
+    NameResolver(AddressResolverGroup<?> delegate, @Nullable AddressResolverGroup<?> backup) {
         this.delegate = delegate;
+        this.backup = backup;
     }
 
     /**
@@ -63,16 +67,18 @@ public final class NameResolver extends AddressResolverGroup<InetSocketAddress> 
             return standard();
         }
         return configured.getClass().getName().equals("io.netty.resolver.dns.DnsAddressResolverGroup")
-                ? new NameResolver(configured)
+                ? new NameResolver(configured, null)
                 : configured;
     }
 
     /**
      * Makes its lookups through the JDK, as the rest of the application does. Lettuce's default, Netty's DNS client, misses changes of
-     * {@code /etc/hosts}, and the system's other sources of names.
+     * {@code /etc/hosts}, and the system's other sources of names. But it does not wait for IPv6 answers that a network drops, so it is the
+     * backup. That needs event loops of Lettuce's transport.
      */
     public static AddressResolverGroup<?> standard() {
-        return new NameResolver(DefaultAddressResolverGroup.INSTANCE);
+        return new NameResolver(
+                DefaultAddressResolverGroup.INSTANCE, DefaultClientResources.DEFAULT_ADDRESS_RESOLVER_GROUP);
     }
 
     /** Makes the next lookup of this host miss the caches. */
@@ -152,7 +158,7 @@ public final class NameResolver extends AddressResolverGroup<InetSocketAddress> 
         return new Resolver(executor, DnsLookup.of(delegate, executor));
     }
 
-    private static final class Resolver extends AbstractAddressResolver<InetSocketAddress> {
+    private final class Resolver extends AbstractAddressResolver<InetSocketAddress> {
         private final DnsLookup dns;
 
         Resolver(EventExecutor executor, DnsLookup dns) {
@@ -189,6 +195,10 @@ public final class NameResolver extends AddressResolverGroup<InetSocketAddress> 
                         host.onLookupOverdue();
                         if (host.isServingStale()) {
                             complete(result, host, name, null);
+                        } else if (backup != null) {
+                            CompletableFuture<Void> unused = DnsLookup.of(backup, executor())
+                                    .lookUp(name.getHostString(), name.getHostString(), host)
+                                    .thenRun(() -> complete(result, host, name, null));
                         }
                     }
                 };

@@ -32,13 +32,14 @@ class NameResolverIT {
 
     private final NameServer dns = new NameServer();
     private ClientResources resources;
+    private EventLoop loop;
     private AddressResolver<?> resolver;
 
     private void start(Duration queryTimeout) {
         resources = ClientResources.builder()
                 .addressResolverGroup(dns.resolvers(queryTimeout))
                 .build();
-        EventLoop loop = resources
+        loop = resources
                 .eventLoopGroupProvider()
                 .allocate(Transports.eventLoopGroupClass())
                 .next();
@@ -91,6 +92,19 @@ class NameResolverIT {
 
         dns.answer("127.0.0.3");
         await().until(() -> resolve().equals("127.0.0.3") && describe().isEmpty());
+    }
+
+    @Test
+    void the_backup_answers_if_the_first_lookup_hangs() throws Exception {
+        start(Duration.ofHours(1));
+        dns.fail(NameServer.SILENT);
+        try (NameServer other = new NameServer()) {
+            other.answer("127.0.0.4");
+            resolver = new NameResolver(resources.addressResolverGroup(), other.resolvers(Duration.ofSeconds(20)))
+                    .getResolver(loop);
+
+            assertThat(resolve()).isEqualTo("127.0.0.4");
+        }
     }
 
     @Test

@@ -15,6 +15,7 @@ import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisConnectionException;
 import java.net.ConnectException;
 import java.net.UnknownHostException;
+import java.nio.channels.ClosedChannelException;
 import java.nio.channels.UnresolvedAddressException;
 import java.util.Locale;
 import java.util.concurrent.TimeoutException;
@@ -88,6 +89,9 @@ public record Problem(Kind kind, String text, boolean permanent, ProblemCause ca
             }
             if (cause instanceof RedisCommandTimeoutException) {
                 return timeout(style);
+            }
+            if (cause instanceof ClosedChannelException) { // has no message
+                return temporary(Kind.UNREACHABLE, "the connection was cut");
             }
             if (cause instanceof PollTimeoutException) {
                 return temporary(Kind.UNREACHABLE, ProblemText.TIMED_OUT).withCause(ProblemCause.TIMEOUT);
