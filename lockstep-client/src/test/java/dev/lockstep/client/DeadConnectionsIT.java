@@ -158,8 +158,9 @@ class DeadConnectionsIT {
     void aSubscriberThatIsSlowMissesNoMessage() {
         ClientResources resources =
                 ClientResources.builder().ioThreadPoolSize(16).build();
-        try (Lockstep client =
-                        Lockstep.builder(redis.uri()).clientResources(resources).connect();
+        try (Lockstep client = Lockstep.builder(redis.uri() + "?keepAliveTimeout=3s")
+                        .clientResources(resources)
+                        .connect();
                 var messages = client.pubSub()) {
             AtomicInteger heard = new AtomicInteger();
             messages.addListener(new RedisPubSubAdapter<>() {

@@ -93,7 +93,7 @@ class PartitionIT {
     void aSubscriberWhoseConnectionIsForgottenHearsAgain() {
         List<String> heard = new CopyOnWriteArrayList<>();
         try (LocalDeployment redis = LocalRedis.standalone().links(true).start();
-                Lockstep cache = Lockstep.connect(redis.uri());
+                Lockstep cache = Lockstep.connect(redis.uri() + "?keepAliveTimeout=3s");
                 var messages = cache.pubSub()) {
             messages.addListener(new RedisPubSubAdapter<>() {
                 @Override

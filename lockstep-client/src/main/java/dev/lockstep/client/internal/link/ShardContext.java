@@ -51,7 +51,7 @@ public final class ShardContext {
         this.history = new ShardHistory(name, topology.histories());
     }
 
-    long keepAliveTimeoutNanos() {
+    public long keepAliveTimeoutNanos() {
         return environment.deployment().keepAliveTimeout().toNanos();
     }
 

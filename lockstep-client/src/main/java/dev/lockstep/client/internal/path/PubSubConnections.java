@@ -2,7 +2,6 @@ package dev.lockstep.client.internal.path;
 
 import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.client.internal.link.ReachedServer;
-import dev.lockstep.client.internal.link.RetransmissionWait;
 import dev.lockstep.client.internal.route.RoutingTable;
 import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.client.internal.runtime.Backoff;
@@ -50,7 +49,7 @@ public final class PubSubConnections {
     private static final int ANY_SLOT = -1;
 
     /** Counts timer ticks instead of seconds, so that a JVM pause is not mistaken for an unresponsive server. */
-    private static final int MAX_UNANSWERED_TICKS = 2;
+    private static final int MIN_UNANSWERED_TICKS = 2;
 
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
     /** A lost connection tries to reconnect at least this often, even if the topology has no server. */
@@ -88,7 +87,6 @@ public final class PubSubConnections {
         /** Collects the other shards' keyspace notifications. Null outside a cluster, and if the connection has a slot. */
         volatile @Nullable KeyspaceNotifications<?, ?> notifications;
 
-        private final RetransmissionWait retransmission = new RetransmissionWait();
         private int unansweredTicks;
 
         Entry(int slot, RedisURI uri, FollowingPubSub<?, ?> connection, ShardRoute shard) {
@@ -100,18 +98,17 @@ public final class PubSubConnections {
                     new PubSubServerCheck(() -> this.shard, () -> endpoint(this).disconnect());
         }
 
-        /** Sends a PING after a silent tick. Reconnects if the silence lasts although the server answers the topology's probes. */
+        /**
+         * Sends a PING after a silent tick. Reconnects if the silence lasts although the server answers the topology's probes. That loses
+         * the messages which TCP might still deliver, so it takes the whole keepalive timeout.
+         */
         synchronized void onSilence(int silentTicks) {
-            if (silentTicks <= 1) {
-                retransmission.reset();
-            }
             if (silentTicks == 1) {
                 Future<String> unused = connection.ping();
             }
-            boolean hasRetransmitted =
-                    retransmission.isOver(shard.context, address(), TimeUnit.SECONDS.toNanos(silentTicks));
             unansweredTicks = silentTicks > 1 && shard.context.isReachable(address()) ? unansweredTicks + 1 : 0;
-            if (unansweredTicks >= MAX_UNANSWERED_TICKS && hasRetransmitted) {
+            if (unansweredTicks >= MIN_UNANSWERED_TICKS
+                    && TimeUnit.SECONDS.toNanos(silentTicks) >= shard.context.keepAliveTimeoutNanos()) {
                 log.warn(
                         "The connection for messages to {} has gone silent, so messages may be lost. Reconnecting",
                         address());

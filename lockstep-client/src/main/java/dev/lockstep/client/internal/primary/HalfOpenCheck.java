@@ -4,7 +4,6 @@ import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.command.InternalCommands;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ReachedServer;
-import dev.lockstep.client.internal.link.RetransmissionWait;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.runtime.Connection;
 import dev.lockstep.topology.internal.ErrorReplies;
@@ -36,13 +35,18 @@ final class HalfOpenCheck {
      */
     private static final long NANOS_PER_BYTE = TimeUnit.SECONDS.toNanos(1) / 250_000;
 
+    /** For the first retransmission timeout and a round trip. */
+    private static final long RETRANSMISSION_MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
     private static final int MAX_PROBE_KEYS = 100;
     private static final long GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     /** After this time a new probe starts, since the probe's own connection may have been dropped too, or the address may have moved. */
     private static final long PROBE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final ShardContext shard;
-    private final RetransmissionWait retransmission = new RetransmissionWait();
+
+    /** How long the link had been unresponsive when its server was last unreachable. */
+    private long outageNanos;
 
     /** Identifies the running probe; null if there is none. */
     private @Nullable Object currentProbe;
@@ -57,8 +61,11 @@ final class HalfOpenCheck {
 
     /** Returns whether the link should be closed, and starts a probe if needed. Runs on its event loop. */
     synchronized boolean isHalfOpen(NodeLink link, long unresponsiveNanos) {
-        boolean hasRetransmitted = retransmission.isOver(shard, link.address, unresponsiveNanos);
-        if (unresponsiveNanos <= ShardContext.HALF_OPEN_AFTER_NANOS || !shard.isReachable(link.address)) {
+        if (!shard.isReachable(link.address)) {
+            outageNanos = unresponsiveNanos;
+            return false;
+        }
+        if (unresponsiveNanos <= ShardContext.HALF_OPEN_AFTER_NANOS) {
             return false;
         }
         List<Call> unanswered = link.unansweredCalls();
@@ -71,7 +78,12 @@ final class HalfOpenCheck {
         if (unresponsiveNanos <= ShardContext.HALF_OPEN_AFTER_NANOS + bytes * NANOS_PER_BYTE) {
             return false;
         }
-        if (!hasRetransmitted && unanswered.stream().anyMatch(LossOutcome::failsIfLost)) {
+        // After an outage of the network new connections work at once. But TCP doubles its pause with each
+        // retransmission, so an old one
+        // may stay silent for as long again.
+        long retransmittedNanos =
+                Math.min(2 * outageNanos + RETRANSMISSION_MARGIN_NANOS, shard.keepAliveTimeoutNanos());
+        if (unresponsiveNanos < retransmittedNanos && unanswered.stream().anyMatch(LossOutcome::failsIfLost)) {
             return false;
         }
         if (probeSucceededAtNanos != null) {
@@ -160,7 +172,7 @@ final class HalfOpenCheck {
 
     /** Cancels any probe, because the link has replied or is lost. */
     synchronized void reset() {
-        retransmission.reset();
+        outageNanos = 0;
         cancelProbe();
     }
 
