@@ -87,6 +87,7 @@ final class NetworkDrill {
                 case "power-loss" -> powerLoss();
                 case "forgotten" -> forgotten();
                 case "packet-loss" -> packetLoss();
+                case "short-outage" -> shortOutage();
                 case "partition" -> partition();
                 case "reused-address" -> reusedAddress();
                 case "silent-dns" -> silentDns();
@@ -168,7 +169,9 @@ final class NetworkDrill {
                     .flatMap(server -> server.redis().clientList().lines())
                     .filter(client -> client.contains(" addr=" + host.ip + ":")
                             && LONG_LIVED_CLIENT.matcher(client).find())
-                    .map(client -> host + " " + client.substring(0, client.indexOf(" fd=")))
+                    .map(client -> host
+                            + (client.contains(" flags=S ") ? " replica " : " ")
+                            + client.substring(0, client.indexOf(" fd=")))
                     .collect(Collectors.toSet());
             require(!ofHost.isEmpty(), host + " has no blocked, subscribed or replicating connection");
             clients.addAll(ofHost);
@@ -253,6 +256,23 @@ final class NetworkDrill {
         network.lose(testbed.users, 20);
         SECONDS.sleep(15);
         return FaultKind.SLOW_APP_PRIMARY;
+    }
+
+    /** No packet passes between the users and the primary for a few seconds. TCP survives that, so no call may fail. */
+    private FaultKind shortOutage() throws InterruptedException {
+        Set<String> before = longLivedClients();
+        before.removeIf(client -> client.contains("replica")); // a copy continues its stream on another connection
+        int failuresBefore = failedCalls();
+        for (int seconds : List.of(4, 8)) {
+            network.cut(testbed.users, List.of(source.primary().host));
+            SECONDS.sleep(seconds);
+            network.heal();
+            expectRecovery("an outage of " + seconds + " s", System.nanoTime(), List.of());
+        }
+        before.removeAll(longLivedClients());
+        require(before.isEmpty(), "connections were cut: " + before);
+        require(failedCalls() == failuresBefore, "calls have failed");
+        return FaultKind.CUT_APP_PRIMARY;
     }
 
     /** The users stay with the old primary until after the failover, so writes are lost. */
