@@ -5,6 +5,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.Hosts;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -81,7 +82,7 @@ final class PrimaryRoute {
         } else if (!primary.reachable() && (verifier == null || !verifier.isBusy())) {
             setUnavailable("The primary " + address + " cannot be probed: " + primary.problem() + successorProblems());
         } else if (verifier != null && verifier.isVerified()) {
-            setAvailable(address);
+            setAvailable(address, verifier);
             if (connectFailure != null && nowNanos - connectFailure.lastNanos > CONNECT_FAILURE_NANOS) {
                 onConnectSucceeded(); // no client waits any more, so nothing would show the end of the fault
             }
@@ -140,9 +141,12 @@ final class PrimaryRoute {
         }
     }
 
-    private void setAvailable(NodeAddress address) {
+    private void setAvailable(NodeAddress address, PrimaryVerifier verified) {
         if (!address.equals(available)) {
-            LOG.info("Connections go to {}", address);
+            LOG.info(
+                    "Connections go to {}{}",
+                    address,
+                    Hosts.isIpLiteral(address.host()) ? "" : ", at " + verified.reachedAddress());
             onConnectSucceeded();
             available = address;
             problem = "";

@@ -5,6 +5,7 @@ import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Standing;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.Hosts;
 import dev.lockstep.topology.internal.InfoText;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandler;
@@ -161,6 +162,12 @@ final class PrimaryVerifier {
                 }
             });
         }
+    }
+
+    /** The IP address and port of the verified process. */
+    String reachedAddress() {
+        InetSocketAddress address = (InetSocketAddress) control.remoteAddress();
+        return Hosts.uriHost(address.getAddress().getHostAddress()) + ":" + address.getPort();
     }
 
     /** Connects to the address of the verified process. */

@@ -124,6 +124,7 @@ public final class Proxy implements AutoCloseable {
                 settings.clientTls == null ? null : settings.clientTls.certFile());
         Future<?> ticks = loop.scheduleWithFixedDelay(() -> guarded(riskMonitor::tick), 0, 1, TimeUnit.SECONDS);
         closers.push(() -> ticks.cancel(false));
+        Transport.warnIfWithoutEpoll();
         listener = listen(settings, clientTls);
         address = new InetSocketAddress(
                 settings.address.getAddress(), ((InetSocketAddress) listener.localAddress()).getPort());
@@ -264,6 +265,10 @@ public final class Proxy implements AutoCloseable {
     public void drain(Duration time) throws InterruptedException {
         awaitDrained(time, /* endRequests= */ false);
         listener.close().await();
+        int open = status().connections();
+        if (open > 0) {
+            LOG.info("The drain has ended. Closing {} connections", open);
+        }
         awaitDrained(LAST_REPLIES_TIMEOUT, /* endRequests= */ true);
     }
 

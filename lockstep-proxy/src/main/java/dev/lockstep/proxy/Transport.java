@@ -20,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
+import org.slf4j.LoggerFactory;
 
 /** Creates the proxy's sockets: with epoll where its native library loads, since only it can limit unacknowledged data, or else with NIO. */
 final class Transport {
@@ -45,6 +46,21 @@ final class Transport {
                 : new NioServerSocketChannel(SelectorProvider.provider(), family);
     }
 
+    static void warnIfWithoutEpoll() {
+        if (!EPOLL && System.getProperty("os.name").equals("Linux")) {
+            LoggerFactory.getLogger(Transport.class)
+                    .warn(
+                            "A command that is sent on a dead connection may hang for 15 minutes. The limit needs epoll, {}",
+                            whyUnavailable());
+        }
+    }
+
+    private static String whyUnavailable() {
+        Throwable cause = Epoll.unavailabilityCause();
+        return "which is not available (" + (cause == null ? "turned off" : Causes.rootMessage(cause))
+                + "). If /tmp is mounted noexec, name another folder with JDK_JAVA_OPTIONS=-Dio.netty.native.workdir=FOLDER";
+    }
+
     /** @param descriptor has passed {@link #addressOfInherited} */
     static ServerSocketChannel inheritedListener(int descriptor) {
         return new EpollServerSocketChannel(descriptor);
@@ -53,10 +69,7 @@ final class Transport {
     /** @throws IllegalArgumentException if the proxy cannot accept connections on this file descriptor */
     static InetSocketAddress addressOfInherited(int descriptor) {
         if (!EPOLL) {
-            Throwable cause = Epoll.unavailabilityCause();
-            throw new IllegalArgumentException("Socket activation needs epoll, which is not available ("
-                    + (cause == null ? "turned off" : Causes.rootMessage(cause)) + "). If /tmp is mounted noexec, name"
-                    + " another folder with JDK_JAVA_OPTIONS=-Dio.netty.native.workdir=FOLDER");
+            throw new IllegalArgumentException("Socket activation needs epoll, " + whyUnavailable());
         }
         Map<String, String> info = new HashMap<>();
         try {

@@ -2,10 +2,14 @@ package dev.lockstep.topology.internal;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Searches the cause chain of an exception. */
 public final class Causes {
+
+    /** What Netty's native transports put before the system's message: {@code recvAddress(..) failed with error(-110): }. */
+    private static final Pattern SYSTEM_CALL = Pattern.compile("^\\w+\\(\\.\\.\\) failed( with error\\(-?\\d+\\))?: ");
 
     private Causes() {}
 
@@ -27,10 +31,16 @@ public final class Causes {
                 .orElse(null);
     }
 
-    /** The message of the root cause, or the name of its class if it has no message. */
+    /** The {@link #message} of the root cause. */
     public static String rootMessage(Throwable failure) {
         List<Throwable> chain = of(failure);
-        Throwable root = chain.get(chain.size() - 1);
-        return root.getMessage() == null ? root.getClass().getSimpleName() : root.getMessage();
+        return message(chain.get(chain.size() - 1));
+    }
+
+    /** The exception's message as a user should read it, or the name of its class if it has none. */
+    public static String message(Throwable failure) {
+        return failure.getMessage() == null
+                ? failure.getClass().getSimpleName()
+                : SYSTEM_CALL.matcher(failure.getMessage()).replaceFirst("");
     }
 }

@@ -156,7 +156,8 @@ final class ExclusiveConnector {
                                 .thenAccept(handshake -> onConnected(handshake, shard, slot, loginId)))
                 .whenComplete((done, failure) -> {
                     if (failure != null) {
-                        lastFailure = "the last connection to " + primary + " failed: " + Causes.rootMessage(failure);
+                        lastFailure =
+                                "no connection to " + primary + " could be made (" + Causes.rootMessage(failure) + ")";
                         shard.context.requestProbe(primary, "no exclusive connection");
                         retryIn(FAILURE_BACKOFF.delayNanos(failures++));
                     }

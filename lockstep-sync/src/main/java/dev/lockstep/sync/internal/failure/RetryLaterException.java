@@ -80,7 +80,7 @@ public final class RetryLaterException extends Exception {
     public static String describeCauses(Throwable e) {
         StringBuilder text = new StringBuilder();
         for (Throwable cause : Causes.of(e)) {
-            String message = cause.getMessage() == null ? cause.getClass().getSimpleName() : cause.getMessage();
+            String message = Causes.message(cause);
             if (text.indexOf(message) < 0) {
                 text.append(text.isEmpty() ? "" : ": ").append(message);
             }
