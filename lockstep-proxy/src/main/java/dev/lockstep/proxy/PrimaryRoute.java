@@ -214,8 +214,8 @@ final class PrimaryRoute {
 
     /** Why new connections wait. Thread-safe. */
     String problem() {
-        String ofConnects = connectProblem;
-        return ofConnects != null && problem.isEmpty() ? ofConnects : problem;
+        String connectError = connectProblem;
+        return connectError != null && problem.isEmpty() ? connectError : problem;
     }
 
     void close() {

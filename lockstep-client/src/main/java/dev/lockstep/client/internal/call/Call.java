@@ -286,7 +286,12 @@ public final class Call {
 
     /** Whether the calling thread serves many requests, and never blocks. */
     public boolean isFromEventLoop() {
-        return caller instanceof FastThreadLocalThread || caller instanceof NonBlocking;
+        return isEventLoop(caller);
+    }
+
+    /** Whether this is a thread of Netty or Reactor that must not block. */
+    public static boolean isEventLoop(Thread thread) {
+        return thread instanceof FastThreadLocalThread || thread instanceof NonBlocking;
     }
 
     private void removePendingWrite() {

@@ -1,6 +1,7 @@
 package dev.lockstep.client.internal.path;
 
 import dev.lockstep.client.NoPrimaryException;
+import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.link.ReachedServer;
 import dev.lockstep.client.internal.route.RoutingTable;
 import dev.lockstep.client.internal.route.ShardRoute;
@@ -34,7 +35,6 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import reactor.core.scheduler.NonBlocking;
 
 /**
  * Opens the client's Pub/Sub connections, and moves each to the current primary of its slot's shard, or of any one shard if it has no slot.
@@ -264,7 +264,7 @@ public final class PubSubConnections {
 
     private static boolean mayWait() {
         Thread caller = Thread.currentThread();
-        return !caller.isInterrupted() && !(caller instanceof FastThreadLocalThread || caller instanceof NonBlocking);
+        return !caller.isInterrupted() && !Call.isEventLoop(caller);
     }
 
     private static boolean isLoginRefused(@Nullable RedisException failure) {

@@ -78,9 +78,8 @@ final class HalfOpenCheck {
         if (unresponsiveNanos <= ShardContext.HALF_OPEN_AFTER_NANOS + bytes * NANOS_PER_BYTE) {
             return false;
         }
-        // After an outage of the network new connections work at once. But TCP doubles its pause with each
-        // retransmission, so an old one
-        // may stay silent for as long again.
+        // After a network outage, new connections work at once. But the kernel doubles its pause with each
+        // retransmission, so an old connection may stay silent for as long as the outage lasted.
         long retransmittedNanos =
                 Math.min(2 * outageNanos + RETRANSMISSION_MARGIN_NANOS, shard.keepAliveTimeoutNanos());
         if (unresponsiveNanos < retransmittedNanos && unanswered.stream().anyMatch(LossOutcome::failsIfLost)) {

@@ -191,8 +191,8 @@ public final class FactoryDeployment {
                 .getClientOptions()
                 .map(ClientOptions::getSslOptions)
                 .orElse(ClientOptions.DEFAULT_SSL_OPTIONS);
-        // The context has the client's certificate and decides whom to trust. The mode only adds the check of the host
-        // name.
+        // The client takes its own certificate and the trusted ones from the SSLContext. With FULL, it also checks
+        // the server's host name.
         builder.tls(new Tls(verify == SslVerifyMode.FULL ? SslVerifyMode.FULL : SslVerifyMode.CA, null, null, null));
         builder.sslContext(sslContext(options, verify));
     }

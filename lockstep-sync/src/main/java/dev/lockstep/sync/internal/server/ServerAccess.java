@@ -42,15 +42,19 @@ public final class ServerAccess implements AutoCloseable {
 
     private final Deployment deployment;
     private final TopologyWatcher watcher;
-    private final OpenLinks links;
+    private final DeadPrimaryDisconnector disconnector;
     private final EventLoops loops;
     private final Runnable closer;
 
     private ServerAccess(
-            Deployment deployment, TopologyWatcher watcher, OpenLinks links, EventLoops loops, Runnable closer) {
+            Deployment deployment,
+            TopologyWatcher watcher,
+            DeadPrimaryDisconnector disconnector,
+            EventLoops loops,
+            Runnable closer) {
         this.deployment = deployment;
         this.watcher = watcher;
-        this.links = links;
+        this.disconnector = disconnector;
         this.loops = loops;
         this.closer = closer;
     }
@@ -67,9 +71,9 @@ public final class ServerAccess implements AutoCloseable {
         if (deployment.mode() == Deployment.Mode.STANDALONE) {
             watcher.addListener(new OutdatedUriWarner(deployment.seeds()));
         }
-        OpenLinks links = new OpenLinks();
-        watcher.addListener(links);
-        return onNewLoops(deployment, watcher, links, threadName, watcher::close);
+        DeadPrimaryDisconnector disconnector = new DeadPrimaryDisconnector();
+        watcher.addListener(disconnector);
+        return onNewLoops(deployment, watcher, disconnector, threadName, watcher::close);
     }
 
     /**
@@ -77,14 +81,18 @@ public final class ServerAccess implements AutoCloseable {
      * it.
      */
     public ServerAccess withOwnLoops(String threadName) {
-        return onNewLoops(deployment, watcher, links, threadName, () -> {});
+        return onNewLoops(deployment, watcher, disconnector, threadName, () -> {});
     }
 
     private static ServerAccess onNewLoops(
-            Deployment deployment, TopologyWatcher watcher, OpenLinks links, String threadName, Runnable alsoClose) {
+            Deployment deployment,
+            TopologyWatcher watcher,
+            DeadPrimaryDisconnector disconnector,
+            String threadName,
+            Runnable alsoClose) {
         EventLoops loops = new EventLoops(
                 threadName, Math.min(MAX_LOOPS, Runtime.getRuntime().availableProcessors()));
-        return new ServerAccess(deployment, watcher, links, loops, () -> {
+        return new ServerAccess(deployment, watcher, disconnector, loops, () -> {
             loops.close();
             alsoClose.run();
         });
@@ -92,7 +100,7 @@ public final class ServerAccess implements AutoCloseable {
 
     /** Returns a view that uses the credentials, TLS settings and timeouts of {@code other}. It works until this instance is closed. */
     public ServerAccess withLoginOf(Deployment other) {
-        return new ServerAccess(other, watcher, links, loops, () -> {});
+        return new ServerAccess(other, watcher, disconnector, loops, () -> {});
     }
 
     public Deployment deployment() {
@@ -228,7 +236,7 @@ public final class ServerAccess implements AutoCloseable {
      */
     public CompletableFuture<ServerLink> openLink(NodeAddress node, String name, ServerLink.Listener listener) {
         CompletableFuture<ServerLink> link = opener().open(loops.forLink(), node, name, listener);
-        CompletableFuture<Void> unused = link.thenAccept(links::add);
+        CompletableFuture<Void> unused = link.thenAccept(disconnector::track);
         return link;
     }
 

@@ -86,7 +86,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     private boolean hasReceived;
     private int silentTicks;
     /** The silent ticks in which the node had data to send. */
-    private int starvedTicks;
+    private int ticksMissingData;
 
     private int ticksDetached;
     private boolean saveFailed;
@@ -463,19 +463,21 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
             return settings.idleTimeout().toMillis() + " ms";
         }
         // The ACKs suspend TCP keepalive, and without epoll the kernel retransmits them for minutes.
-        boolean starved = silentTicks > 0
+        boolean missesData = silentTicks > 0
                 && streaming
                 && owner.nodes().isAhead(node, generation().endOffset());
-        starvedTicks = starved ? starvedTicks + 1 : 0;
-        if (starvedTicks >= MIN_SILENT_TICKS
-                && settings.ackInterval().multipliedBy(starvedTicks).compareTo(owner.keepAliveTimeout()) >= 0) {
+        ticksMissingData = missesData ? ticksMissingData + 1 : 0;
+        if (ticksMissingData >= MIN_SILENT_TICKS
+                && settings.ackInterval().multipliedBy(ticksMissingData).compareTo(owner.keepAliveTimeout()) >= 0) {
             return millis + " ms, although it has new data";
         }
         // A frozen server closes no connection. A healthy one may be silent for repl-ping-replica-period, 10 s.
-        // A stream can be continued, but a snapshot would have to begin again, so it outlasts a short outage.
-        boolean mayResume =
+        // The server can resume a stream but not a snapshot, so wait out a short outage during a snapshot.
+        boolean waitsForSnapshot =
                 receivingSnapshot && millis < owner.keepAliveTimeout().toMillis();
-        return silentTicks >= MIN_SILENT_TICKS && !mayResume && !owner.nodes().isReachable(node)
+        return silentTicks >= MIN_SILENT_TICKS
+                        && !waitsForSnapshot
+                        && !owner.nodes().isReachable(node)
                 ? millis + " ms, and answers nobody else"
                 : null;
     }

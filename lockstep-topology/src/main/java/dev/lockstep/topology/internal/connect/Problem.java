@@ -61,7 +61,7 @@ public record Problem(Kind kind, String text, boolean permanent, ProblemCause ca
     }
 
     /** Adds what DNS has to do with a server that is out of reach. */
-    public Problem at(NodeAddress address) {
+    public Problem withDnsDetails(NodeAddress address) {
         return cause.isOutOfReach() ? new Problem(kind, text + NameResolver.describe(address), permanent, cause) : this;
     }
 

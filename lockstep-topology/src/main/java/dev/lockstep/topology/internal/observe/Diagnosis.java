@@ -96,7 +96,7 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
         for (SentinelProbe sentinel : sentinels) {
             Problem problem = sentinel.wasAttempted()
                     ? sentinel.problem()
-                    : Problem.timeout(ConnectionStyle.toSentinel(deployment)).at(sentinel.address());
+                    : Problem.timeout(ConnectionStyle.toSentinel(deployment)).withDnsDetails(sentinel.address());
             if (problem != null) {
                 findings.add(new Finding("sentinel " + sentinel.address(), problem));
             }
@@ -164,7 +164,7 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
         String server = sentinels.isEmpty() ? "server " + node.address() : "primary " + node.address();
         Problem problem = node.wasAttempted()
                 ? node.problem()
-                : Problem.timeout(ConnectionStyle.toDataNode(deployment)).at(node.address());
+                : Problem.timeout(ConnectionStyle.toDataNode(deployment)).withDnsDetails(node.address());
         ReplicationInfo info = node.info();
         if (problem != null) {
             return new Finding(server, problem);

@@ -228,7 +228,7 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
             // Not the text: an error reply may echo the arguments of AUTH.
             LOG.debug("{} is unusable: {}, {}", address, cause.kind(), cause.cause());
         }
-        problem = cause.at(address);
+        problem = cause.withDnsDetails(address);
         attempted = true;
     }
 

@@ -12,11 +12,11 @@ import java.util.concurrent.ConcurrentHashMap;
  * Closes the connections to a primary that is gone and has a successor. A host that has lost power closes none, so their users would wait
  * for a timeout. Thread-safe.
  */
-final class OpenLinks implements TopologyListener {
+final class DeadPrimaryDisconnector implements TopologyListener {
 
     private final Set<ServerLink> links = ConcurrentHashMap.newKeySet();
 
-    void add(ServerLink link) {
+    void track(ServerLink link) {
         links.add(link);
         link.whenClosed(() -> links.remove(link));
     }
