@@ -2,6 +2,7 @@ package dev.lockstep.doctor;
 
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.CertificateValidity;
 import io.lettuce.core.resource.NettyCustomizer;
 import io.netty.channel.Channel;
 import io.netty.handler.ssl.SslHandler;

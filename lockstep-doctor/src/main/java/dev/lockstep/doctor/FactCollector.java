@@ -10,6 +10,7 @@ import dev.lockstep.topology.SlotTable;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.Trials;
+import dev.lockstep.topology.internal.CertificateValidity;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashMap;

@@ -8,6 +8,7 @@ import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyWatcher;
+import dev.lockstep.topology.internal.CertificateValidity;
 import io.lettuce.core.RedisCommandInterruptedException;
 import java.time.Duration;
 import java.time.Instant;

@@ -5,6 +5,7 @@ import dev.lockstep.topology.Electorate;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.Topology;
+import dev.lockstep.topology.internal.CertificateValidity;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

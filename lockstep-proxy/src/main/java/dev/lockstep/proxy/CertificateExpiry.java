@@ -1,5 +1,6 @@
 package dev.lockstep.proxy;
 
+import dev.lockstep.topology.internal.CertificateValidity;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -15,10 +16,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Says when a certificate is overdue for renewal, by the same rule as {@code doctor}. */
 final class CertificateExpiry {
-    private static final Duration WARNING_PERIOD = Duration.ofDays(14);
-    /** Automatic renewal begins before the last sixth of the validity, even for a certificate that is valid for one day. */
-    private static final int RENEWAL_DIVISOR = 6;
-
     private CertificateExpiry() {}
 
     /** The warning for the first certificate of a PEM file; null if there is none. */
@@ -42,7 +39,7 @@ final class CertificateExpiry {
         Instant end = x509.getNotAfter().toInstant();
         Duration remaining = Duration.between(Instant.now(), end);
         Duration total = Duration.between(x509.getNotBefore().toInstant(), end);
-        if (remaining.compareTo(WARNING_PERIOD) >= 0 || remaining.compareTo(total.dividedBy(RENEWAL_DIVISOR)) >= 0) {
+        if (!new CertificateValidity(remaining, total).expiresSoon()) {
             return null;
         }
         return subject + (remaining.isNegative() ? " expired at " : " expires at ") + end + ". Renew it";
