@@ -9,12 +9,13 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.Socket;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 
 /**
  * A minimal program that copies or compares two servers, as a baseline for the {@link KeyTools} benchmark. It uses SCAN, PEXPIRETIME and
- * DUMP in pipelines of 1,000, on one thread and without a library. An instance is one connection.
+ * DUMP in pipelines of 1,000, and EXISTS to find extra keys, on one thread and without a library. An instance is one connection.
  */
 final class PlainKeyTool implements AutoCloseable {
 
@@ -36,17 +37,25 @@ final class PlainKeyTool implements AutoCloseable {
         private Copy() {}
 
         public static void main(String... ports) throws IOException {
-            scan(ports, (source, target, keys) -> {
-                source.dump(keys);
-                for (Object key : keys) {
-                    // The two reads return the key's expiry time and then its DUMP payload.
-                    target.send("RESTORE", key, Math.max(0, (Long) source.read()), source.read(), "REPLACE", "ABSTTL");
-                }
-                target.out.flush();
-                for (int i = 0; i < keys.size(); i++) {
-                    target.read();
-                }
-            });
+            run(
+                    ports,
+                    (source, target) -> source.scan(keys -> {
+                        source.dump(keys);
+                        for (Object key : keys) {
+                            // The two reads return the key's expiry time and then its DUMP payload.
+                            target.send(
+                                    "RESTORE",
+                                    key,
+                                    Math.max(0, (Long) source.read()),
+                                    source.read(),
+                                    "REPLACE",
+                                    "ABSTTL");
+                        }
+                        target.out.flush();
+                        for (int i = 0; i < keys.size(); i++) {
+                            target.read();
+                        }
+                    }));
         }
     }
 
@@ -55,36 +64,60 @@ final class PlainKeyTool implements AutoCloseable {
         private Compare() {}
 
         public static void main(String... ports) throws IOException {
-            int[] differing = {0};
-            scan(ports, (source, target, keys) -> {
-                source.dump(keys);
-                target.dump(keys);
-                for (int i = 0; i < 2 * keys.size(); i++) {
-                    differing[0] += Objects.deepEquals(source.read(), target.read()) ? 0 : 1;
-                }
+            run(ports, (source, target) -> {
+                int[] differing = {0};
+                source.scan(keys -> {
+                    source.dump(keys);
+                    target.dump(keys);
+                    for (int i = 0; i < 2 * keys.size(); i++) {
+                        differing[0] += Objects.deepEquals(source.read(), target.read()) ? 0 : 1;
+                    }
+                });
+                System.out.println(differing[0] + " replies differ"); // equal sets can have different dumps
+                long[] extra = {0};
+                target.scan(keys -> extra[0] += source.countMissing(keys));
+                System.out.println(extra[0] + " extra keys");
             });
-            System.out.println(differing[0] + " replies differ"); // equal sets can have different dumps
         }
+    }
+
+    private interface Task {
+        void run(PlainKeyTool source, PlainKeyTool target) throws IOException;
     }
 
     private interface PageHandler {
-        void handle(PlainKeyTool source, PlainKeyTool target, List<?> keys) throws IOException;
+        void handle(List<?> keys) throws IOException;
     }
 
-    private static void scan(String[] ports, PageHandler handler) throws IOException {
+    private static void run(String[] ports, Task task) throws IOException {
         long startMillis = System.currentTimeMillis();
         try (PlainKeyTool source = new PlainKeyTool(ports[0]);
                 PlainKeyTool target = new PlainKeyTool(ports[1])) {
-            String cursor = "0";
-            do {
-                source.send("SCAN", cursor, "COUNT", 1_000);
-                source.out.flush();
-                List<?> page = (List<?>) source.read();
-                cursor = new String((byte[]) page.get(0), US_ASCII);
-                handler.handle(source, target, (List<?>) page.get(1));
-            } while (!cursor.equals("0"));
+            task.run(source, target);
         }
         System.out.println(ProcessUsage.since(startMillis));
+    }
+
+    private void scan(PageHandler handler) throws IOException {
+        String cursor = "0";
+        do {
+            send("SCAN", cursor, "COUNT", 1_000);
+            out.flush();
+            List<?> page = (List<?>) read();
+            cursor = new String((byte[]) page.get(0), US_ASCII);
+            handler.handle((List<?>) page.get(1));
+        } while (!cursor.equals("0"));
+    }
+
+    private long countMissing(List<?> keys) throws IOException {
+        if (keys.isEmpty()) {
+            return 0; // EXISTS needs a key
+        }
+        List<Object> words = new ArrayList<>(keys);
+        words.add(0, "EXISTS");
+        send(words.toArray());
+        out.flush();
+        return keys.size() - (Long) read();
     }
 
     private void dump(List<?> keys) throws IOException {

@@ -6,6 +6,7 @@ import java.io.InputStream;
 import java.net.Proxy;
 import java.net.URI;
 import java.net.URLConnection;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ExecutorService;
@@ -30,6 +31,7 @@ import org.springframework.web.bind.annotation.RestController;
 final class SpringContender implements AutoCloseable {
 
     static final String VALUE = "v".repeat(100);
+    static final String CART_KEY = "cart";
 
     /** The application. */
     @Configuration(proxyBeanMethods = false)
@@ -68,7 +70,7 @@ final class SpringContender implements AutoCloseable {
 
         @GetMapping("/read")
         String read() {
-            return "cart: " + redis.opsForValue().get("cart");
+            return "cart: " + redis.opsForValue().get(CART_KEY);
         }
 
         @GetMapping("/session")
@@ -116,14 +118,18 @@ final class SpringContender implements AutoCloseable {
         }
     }
 
-    /** Requests a page as a browser does: with its cookie, on a connection that stays open. */
-    void request(String path) throws IOException {
+    /** Requests a page as a browser does: with its cookie, on a connection that stays open. Throws if the body is another. */
+    void request(String path, String expectedBody) throws IOException {
         String port = context.getEnvironment().getRequiredProperty("local.server.port");
         URLConnection page =
                 URI.create("http://127.0.0.1:" + port + path).toURL().openConnection(Proxy.NO_PROXY);
         page.setRequestProperty("Cookie", cookie);
         try (InputStream body = page.getInputStream()) {
-            body.readAllBytes();
+            String text = new String(body.readAllBytes(), StandardCharsets.UTF_8);
+            if (!text.equals(expectedBody)) {
+                throw new IllegalStateException(
+                        "Expected '" + expectedBody + "' from " + path + ", got '" + text + "'");
+            }
         }
         cookie = Objects.requireNonNullElse(page.getHeaderField("Set-Cookie"), cookie)
                 .split(";", 2)[0];

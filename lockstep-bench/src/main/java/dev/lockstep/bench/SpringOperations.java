@@ -4,7 +4,8 @@ import static dev.lockstep.bench.SpringWorkload.cacheMiss;
 import static dev.lockstep.bench.SpringWorkload.checkAndSet;
 import static dev.lockstep.bench.SpringWorkload.hash;
 import static dev.lockstep.bench.SpringWorkload.pipelinedTransactions;
-import static dev.lockstep.bench.SpringWorkload.request;
+import static dev.lockstep.bench.SpringWorkload.readRequest;
+import static dev.lockstep.bench.SpringWorkload.sessionRequest;
 import static dev.lockstep.bench.SpringWorkload.set;
 import static dev.lockstep.bench.SpringWorkload.transaction;
 import static dev.lockstep.bench.SpringWorkload.workers;
@@ -14,7 +15,10 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.lang.management.CompilationMXBean;
+import java.lang.management.ManagementFactory;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.ExecutionException;
@@ -30,10 +34,16 @@ public final class SpringOperations {
             11,
             150,
             10,
-            new Options.Spec("--jit", "seconds of warm-up for each side, before a table", 15, 0),
+            new Options.Spec("--jit", "most seconds that a row warms up until the JIT compiler is idle", 180, 0),
             new Options.Spec("--table", "the only table to measure, from 1; 0 for all", 0, 0),
             new Options.Spec("--row", "the only row of each table, from 1; 0 for all", 0, 0),
             new Options.Spec("--shards", "of the cluster behind web requests", 30, 3));
+
+    /** The JVM reports a compilation only when it ends, so the window must be longer than the longest one. */
+    private static final Duration JIT_WINDOW = Duration.ofSeconds(5);
+
+    /** The share of a window that an idle compiler may take. It never stops entirely, since rare paths keep getting hot. */
+    private static final double JIT_IDLE_SHARE = 0.02;
 
     /** The setup of a table. DISTANT is one server with simulated latency, and WEB is a large cluster behind HTTP requests. */
     private enum Target {
@@ -82,9 +92,7 @@ public final class SpringOperations {
                 new Table(
                         shards + " shards with a replica each, no pool",
                         Target.WEB,
-                        List.of(
-                                request("A request with Spring Session and a token", "/session"),
-                                request("A request with one `GET` and a token", "/read"))),
+                        List.of(sessionRequest(), readRequest())),
                 new Table("One server", Target.LOCAL, families),
                 new Table("3 shards", Target.CLUSTER, families));
     }
@@ -96,16 +104,28 @@ public final class SpringOperations {
                     SpringContender withoutLockstep = new SpringContender(false, properties(table.target, servers))) {
                 out.println("| " + table.title
                         + " | Lockstep, µs | Spring Data Redis, µs | Ratio of times |\n|---|---|---|---|");
-                List<SpringWorkload> rows = select(table.rows, options.number("--row"));
-                warmUp(rows.get(0), List.of(withLockstep, withoutLockstep), options.number("--jit"));
-                if (table.target == Target.DISTANT) {
-                    servers.distance(Duration.ofMillis(1));
-                }
-                for (SpringWorkload row : rows) {
+                List<String> stillCompiling = new ArrayList<>();
+                for (SpringWorkload row : select(table.rows, options.number("--row"))) {
                     servers.flushAll();
-                    out.println(measure(row, withLockstep, withoutLockstep, options));
+                    List<SpringWorkload.Operation> operations = Stream.of(withLockstep, withoutLockstep)
+                            .map(row.setUp())
+                            .toList();
+                    if (table.target == Target.DISTANT) {
+                        servers.distance(Duration.ZERO); // more calls a second warm up sooner
+                    }
+                    if (!warmUp(operations, Duration.ofSeconds(options.number("--jit")))) {
+                        stillCompiling.add(row.name());
+                    }
+                    if (table.target == Target.DISTANT) {
+                        servers.distance(Duration.ofMillis(1));
+                    }
+                    out.println(measure(row.name(), operations, options));
                 }
                 out.println();
+                if (!stillCompiling.isEmpty()) {
+                    out.println("The warm-up reached its limit of " + options.number("--jit")
+                            + " s before the JIT compiler was idle: " + String.join("; ", stillCompiling) + ".\n");
+                }
             }
         }
     }
@@ -164,19 +184,32 @@ public final class SpringOperations {
         };
     }
 
-    /** Runs a workload in both applications for the given time each, so that the JIT compiler compiles Spring, Lettuce and Netty. */
-    private static void warmUp(SpringWorkload row, List<SpringContender> sides, int seconds)
+    /**
+     * Runs the operations by turns until the JIT compiler is idle, since it takes CPU time from them. Both applications run in this JVM.
+     *
+     * @return false if the limit came first
+     */
+    private static boolean warmUp(List<SpringWorkload.Operation> operations, Duration limit)
             throws IOException, InterruptedException {
-        // Alternates between the applications in rounds of 100 ms, all of them warm-up rounds.
-        InterleavedRounds.run(sides.stream().map(row.setUp()).toList(), 10 * seconds, 0, operation ->
-                new double[] {microsPerOperation(operation, TimeUnit.MILLISECONDS.toNanos(100))});
+        CompilationMXBean compiler = ManagementFactory.getCompilationMXBean();
+        long startNanos = System.nanoTime();
+        while (System.nanoTime() - startNanos < limit.toNanos()) {
+            long compiledMillis = compiler.getTotalCompilationTime();
+            long windowStartNanos = System.nanoTime();
+            while (System.nanoTime() - windowStartNanos < JIT_WINDOW.toNanos()) {
+                for (SpringWorkload.Operation operation : operations) {
+                    microsPerOperation(operation, TimeUnit.MILLISECONDS.toNanos(100));
+                }
+            }
+            if (compiler.getTotalCompilationTime() - compiledMillis < JIT_IDLE_SHARE * JIT_WINDOW.toMillis()) {
+                return true;
+            }
+        }
+        return false;
     }
 
-    private static String measure(
-            SpringWorkload row, SpringContender withLockstep, SpringContender withoutLockstep, Options options)
+    private static String measure(String name, List<SpringWorkload.Operation> operations, Options options)
             throws IOException, InterruptedException {
-        List<SpringWorkload.Operation> operations =
-                List.of(row.setUp().apply(withLockstep), row.setUp().apply(withoutLockstep));
         long nanos = TimeUnit.MILLISECONDS.toNanos(options.number("--millis"));
         List<List<Double>> micros = InterleavedRounds.run(
                         operations, options.number("--warmups"), options.number("--rounds"), operation ->
@@ -188,7 +221,7 @@ public final class SpringOperations {
         return String.format(
                 Locale.ROOT,
                 "| %s | %,.0f | %,.0f | %s |",
-                row.name(),
+                name,
                 Ratios.median(micros.get(0).stream()),
                 Ratios.median(micros.get(1).stream()),
                 Ratios.of(micros.get(0), micros.get(1)));

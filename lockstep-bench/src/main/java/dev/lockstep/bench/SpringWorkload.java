@@ -117,8 +117,19 @@ record SpringWorkload(String name, Function<SpringContender, Operation> setUp) {
                         "`@Cacheable` miss", application -> () -> application.cached.get(ids.incrementAndGet()));
     }
 
-    static SpringWorkload request(String name, String path) {
-        return new SpringWorkload(name, application -> () -> application.request(path));
+    static SpringWorkload sessionRequest() {
+        return new SpringWorkload(
+                "A request with Spring Session and a token",
+                application -> () -> application.request("/session", "ok"));
+    }
+
+    /** Reads a key that exists. Lockstep would also ask the primary for a key that a replica lacks. */
+    static SpringWorkload readRequest() {
+        String page = "cart: " + SpringContender.VALUE;
+        return new SpringWorkload("A request with one `GET` and a token", application -> {
+            application.redis.opsForValue().set(SpringContender.CART_KEY, SpringContender.VALUE);
+            return () -> application.request("/read", page);
+        });
     }
 
     /** One workload for each family of commands (strings, hashes, lists and so on), on this many elements. */
