@@ -101,7 +101,8 @@ final class CacheFeatures implements AutoCloseable {
                         new SharedLoads(new LoadClaims(
                                 factory.lockstep(),
                                 withReadTimeout(factory.lockstep().primary()),
-                                UUID.randomUUID()))));
+                                UUID.randomUUID(),
+                                System::nanoTime))));
         return new LockstepCache.Context(
                 factory, parts.writer(), parts.statistics(), parts.clearStrategy(), state.outages(), state.loads());
     }

@@ -11,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -21,19 +22,24 @@ import org.jspecify.annotations.Nullable;
  * <p>The holder renews it while it loads, for up to a minute. If it dies, the claim expires and another process loads.
  */
 final class LoadClaims {
-    /* Renewal and release use GET followed by PEXPIRE or DEL. That is not atomic, but a lost claim costs only one extra load, and the Redis
-     * user needs no permission for scripts. */
+    /* Renewal and release use GET followed by PEXPIRE or DEL, and a young claim is released by DEL alone. That is not atomic, but a lost
+     * claim costs only one extra load, and the Redis user needs no permission for scripts. */
 
     private static final byte[] SUFFIX = "~load".getBytes(StandardCharsets.UTF_8);
     private static final long CLAIM_TTL_MILLIS = 3000;
     private static final long RENEWAL_MILLIS = 1000;
     private static final int MAX_RENEWALS = 60;
+
+    /** A claim is young up to this age, which leaves its DEL two thirds of the TTL to arrive. */
+    private static final long YOUNG_NANOS = TimeUnit.MILLISECONDS.toNanos(CLAIM_TTL_MILLIS / 3);
+
     private static final long INITIAL_BACKOFF_MILLIS = 2;
     private static final long MAX_BACKOFF_MILLIS = 50;
 
     private final Lockstep lockstep;
     private final RedisAsyncCommands<byte[], byte[]> redis;
     private final String processId;
+    private final LongSupplier nanoClock;
     private final AtomicLong claimCounter = new AtomicLong();
 
     /**
@@ -41,10 +47,11 @@ final class LoadClaims {
      *
      * @param view a client handle that reads from the primary, since a replica may lack what another process has just written
      */
-    LoadClaims(Lockstep lockstep, View<?, ?> view, UUID processId) {
+    LoadClaims(Lockstep lockstep, View<?, ?> view, UUID processId, LongSupplier nanoClock) {
         this.lockstep = lockstep;
         this.redis = view.bytes().async();
         this.processId = processId.toString();
+        this.nanoClock = nanoClock;
     }
 
     /** The outcome of a claim: the value that another process has loaded meanwhile, or the right to load it. */
@@ -57,6 +64,9 @@ final class LoadClaims {
         private final CompletableFuture<Claim> settled = new CompletableFuture<>();
         private byte @Nullable [] existingValue;
         private volatile boolean released;
+
+        /** The time just before the successful SET was sent; null if Redis has not confirmed one. */
+        private volatile @Nullable Long claimedAtNanos;
 
         private Claim(byte[] key, Predicate<byte[]> isValue) {
             this.key = key;
@@ -76,6 +86,7 @@ final class LoadClaims {
          * the lock.
          */
         private void attempt(long backoffMillis) {
+            long startNanos = nanoClock.getAsLong();
             CompletionStage<String> claimed =
                     redis.set(claimKey, holderId, SetArgs.Builder.nx().px(CLAIM_TTL_MILLIS));
             // The GET must run after the SET, or it could miss the previous holder's value. A single server keeps that
@@ -86,6 +97,7 @@ final class LoadClaims {
                 if (failure != null) {
                     settled.complete(this);
                 } else if (setReply != null) {
+                    claimedAtNanos = startNanos;
                     renewLater(MAX_RENEWALS);
                     completeIfPresent(pipelined == null ? redis.get(key) : pipelined, () -> settled.complete(this));
                 } else {
@@ -116,7 +128,25 @@ final class LoadClaims {
             });
         }
 
+        /**
+         * Releases the claim, without checking its holder if it is too young to have expired. If a failover or a clear has removed it
+         * meanwhile, this may delete another process's claim.
+         */
         void release() {
+            Long claimedAt = claimedAtNanos;
+            if (released || claimedAt == null || nanoClock.getAsLong() - claimedAt >= YOUNG_NANOS) {
+                releaseIfStillHeld();
+                return;
+            }
+            released = true;
+            redis.del(claimKey).whenComplete((deleted, failure) -> {
+                if (failure != null) {
+                    releaseIfStillHeld(); // the client does not repeat an unanswered DEL, which may or may not have run
+                }
+            });
+        }
+
+        void releaseIfStillHeld() {
             released = true;
             ifStillHeld(() -> redis.del(claimKey));
         }

@@ -5,6 +5,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.ExecutionException;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -61,15 +62,15 @@ final class SharedLoads {
         void complete(byte @Nullable [] value) {
             inFlightByKey.remove(key, this);
             if (result.complete(value)) {
-                releaseClaim();
+                releaseClaim(LoadClaims.Claim::release);
             }
         }
 
         /** Lets other processes load the key. */
-        private void releaseClaim() {
+        private void releaseClaim(Consumer<LoadClaims.Claim> release) {
             LoadClaims.Claim held = claim;
             if (held != null) {
-                held.release();
+                release.accept(held);
             }
         }
 
@@ -129,7 +130,8 @@ final class SharedLoads {
     private static void supersede(@Nullable LoadTicket ticket) {
         if (ticket != null) {
             ticket.superseded = true;
-            ticket.releaseClaim();
+            // An immediate DEL would precede the caller's write, and another process could start a load in between.
+            ticket.releaseClaim(LoadClaims.Claim::releaseIfStillHeld);
         }
     }
 

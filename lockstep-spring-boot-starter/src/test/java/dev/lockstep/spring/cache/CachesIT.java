@@ -261,14 +261,14 @@ class CachesIT {
     }
 
     @Test
-    void aSynchronizedMissSendsSixCommands() {
+    void aSynchronizedMissSendsFiveCommands() {
         try (LocalDeployment own = LocalRedis.standalone().start()) {
             shop("spring.data.redis.port=" + own.primary().port()).run(application -> {
                 application.getBean(Products.class).priceOnce("apple");
                 await().until(() -> own.primary().calls("del") == 1);
                 assertThat(own.primary().calls("get"))
-                        .as("the value twice, and the claim")
-                        .isEqualTo(3);
+                        .as("the value, before and after the claim")
+                        .isEqualTo(2);
                 assertThat(own.primary().calls("set"))
                         .as("the claim and the value")
                         .isEqualTo(2);
