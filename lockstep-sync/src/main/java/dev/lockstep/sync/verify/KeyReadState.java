@@ -1,12 +1,11 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.internal.key.HashKey;
-import java.nio.ByteBuffer;
+import dev.lockstep.sync.verify.StreamedReply.ReplyHandler;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -99,7 +98,7 @@ final class KeyReadState<E extends ElementSink> {
                     ? List.of(
                             ofType,
                             ReadCommand.of(
-                                    onInteger(reply -> expiryReplyMillis = reply),
+                                    ReplyHandler.ofInteger(reply -> expiryReplyMillis = reply),
                                     usesRelativeExpiry ? "PTTL" : "PEXPIRETIME",
                                     key))
                     : List.of(ofType);
@@ -155,9 +154,9 @@ final class KeyReadState<E extends ElementSink> {
         List<ReadCommand> commands = new ArrayList<>();
         String command = LENGTH_COMMAND_BY_TYPE.get(typeName);
         if (command != null) {
-            commands.add(ReadCommand.of(onInteger(reply -> length = reply), command, key));
+            commands.add(ReadCommand.of(ReplyHandler.ofInteger(reply -> length = reply), command, key));
         }
-        commands.add(ReadCommand.ifAllowed(onInteger(reply -> bytes = reply), "MEMORY", "USAGE", key));
+        commands.add(ReadCommand.ifAllowed(ReplyHandler.ofInteger(reply -> bytes = reply), "MEMORY", "USAGE", key));
         return commands;
     }
 
@@ -174,20 +173,6 @@ final class KeyReadState<E extends ElementSink> {
             default -> {
                 isTooLarge = size.bytes() > OpaqueContentReader.MAX_BYTES;
                 yield new OpaqueContentReader(key, size, hasher);
-            }
-        };
-    }
-
-    private static StreamedReply.ReplyHandler onInteger(LongConsumer consumer) {
-        return new StreamedReply.ReplyHandler() {
-            @Override
-            public void onText(@Nullable ByteBuffer text, int depth, int index) {
-                consumer.accept(0); // a null: there is no such key any more
-            }
-
-            @Override
-            public void number(long number, int depth, int index) {
-                consumer.accept(number);
             }
         };
     }

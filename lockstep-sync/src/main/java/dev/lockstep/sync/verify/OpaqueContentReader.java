@@ -27,10 +27,16 @@ final class OpaqueContentReader extends ContentReader {
     }
 
     private void onPayload(@Nullable ByteBuffer bytes, int depth, int index) {
-        if (bytes != null && bytes.remaining() > FOOTER_BYTES) {
-            ByteBuffer payload = bytes.duplicate();
-            payload.limit(payload.limit() - FOOTER_BYTES);
-            hasher.position(0).body(payload).end(Part.VALUE);
+        ByteBuffer body = withoutFooter(bytes);
+        if (body != null) {
+            hasher.position(0).body(body).end(Part.VALUE);
         }
+    }
+
+    /** The part of a reply to DUMP that does not depend on the server's RDB version; null if there is no such key. */
+    static @Nullable ByteBuffer withoutFooter(@Nullable ByteBuffer dump) {
+        return dump == null || dump.remaining() <= FOOTER_BYTES
+                ? null
+                : dump.duplicate().limit(dump.limit() - FOOTER_BYTES);
     }
 }

@@ -51,6 +51,16 @@ record PairedReader(
         return states;
     }
 
+    /** The keys that one reading does not show to be equal. */
+    List<byte[]> unequal(List<byte[]> keys) throws InterruptedException {
+        List<Both<KeyState>> states = readStates(keys);
+        return IntStream.range(0, keys.size())
+                .filter(i ->
+                        KeyState.mayDiffer(states.get(i).source(), states.get(i).target()))
+                .mapToObj(keys::get)
+                .toList();
+    }
+
     /** The longer round-trip time of the two sides. */
     RoundTripTime roundTripTime() {
         return source.roundTripTime().max(target.roundTripTime());

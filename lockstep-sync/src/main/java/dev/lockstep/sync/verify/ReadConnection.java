@@ -42,6 +42,8 @@ final class ReadConnection implements AutoCloseable {
 
     static final String CLIENT_NAME = "lockstep-verify";
 
+    private static final int TYPICAL_COMMAND_BYTES = 64;
+
     private final NodeAddress address;
     /** The underlying Netty connection, used in raw mode. */
     private final ServerLink link;
@@ -217,7 +219,7 @@ final class ReadConnection implements AutoCloseable {
 
     /** Sends commands together, at least one. */
     PendingBatch send(List<ReadCommand> commands) {
-        RespBuffer encoded = new RespBuffer();
+        RespBuffer encoded = new RespBuffer(commands.size() * TYPICAL_COMMAND_BYTES);
         for (ReadCommand command : commands) {
             command.writeTo(encoded);
         }

@@ -53,6 +53,7 @@ final class Side implements AutoCloseable {
 
     private final Set<Integer> databases = ConcurrentHashMap.newKeySet();
     private final Map<ConnectionKey, ReadConnection> connections = new HashMap<>();
+    private final Map<NodeAddress, CommandPermissions> permissions = new ConcurrentHashMap<>();
     private final AtomicInteger activeReads = new AtomicInteger();
     private boolean closed;
 
@@ -255,6 +256,10 @@ final class Side implements AutoCloseable {
             connections.put(endpoint, opened);
             return opened;
         }
+    }
+
+    CommandPermissions permissions(NodeAddress address) {
+        return permissions.computeIfAbsent(address, unused -> new CommandPermissions());
     }
 
     /** Closes the connections to one database. */

@@ -6,13 +6,11 @@ import dev.lockstep.sync.internal.server.RoundTripTime;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.ErrorCode;
 import io.lettuce.core.RedisException;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -271,7 +269,7 @@ final class SideReader {
                 return lost.getMessage();
             }
             for (Pending pending : needingServerTime) {
-                pending.reading.setServerTime(before.millis, after.millis);
+                pending.reading.setServerTime(before.millis(), after.millis());
                 if (pending.reading.hasRelativeExpiry()) { // then a refused TIME fails the key's read
                     pending.sentCommands = new ArrayList<>(pending.sentCommands);
                     Collections.addAll(pending.sentCommands, before.command, after.command);
@@ -330,19 +328,5 @@ final class SideReader {
     private static boolean hasChanged(String refusal) {
         ErrorCode code = ErrorCode.of(refusal);
         return code == ErrorCode.WRONGTYPE || code == ErrorCode.NOGROUP || refusal.startsWith("ERR no such key");
-    }
-
-    /** Reads the server's clock. */
-    private static final class ServerTime {
-        private static final long MICROS_PER_MILLI = 1_000;
-        private long millis;
-
-        final ReadCommand command = ReadCommand.of(this::onPart, "TIME");
-
-        private void onPart(@Nullable ByteBuffer text, int depth, int index) {
-            long number = Long.parseLong(ReadConnection.text(text));
-            // TIME returns seconds, then microseconds.
-            millis = index == 0 ? TimeUnit.SECONDS.toMillis(number) : millis + number / MICROS_PER_MILLI;
-        }
     }
 }

@@ -4,6 +4,7 @@ import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,6 +30,21 @@ final class StreamedReply {
 
         /** Called when a nested array is complete, with the depth and index that it has as an element of its parent. */
         default void onArrayEnd(int depth, int index) {}
+
+        /** A handler for an integer reply. It passes on 0 for any other reply, such as the null for a missing key. */
+        static ReplyHandler ofInteger(LongConsumer consumer) {
+            return new ReplyHandler() {
+                @Override
+                public void onText(@Nullable ByteBuffer text, int depth, int index) {
+                    consumer.accept(0);
+                }
+
+                @Override
+                public void number(long number, int depth, int index) {
+                    consumer.accept(number);
+                }
+            };
+        }
     }
 
     private static final int OUTERMOST = 1;

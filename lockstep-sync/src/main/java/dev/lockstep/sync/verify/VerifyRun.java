@@ -32,8 +32,6 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,9 +39,9 @@ import org.jspecify.annotations.Nullable;
  * progress.
  */
 final class VerifyRun implements AutoCloseable {
-    /* Per database: every key of the source is read on both sides and compared by digests. Then the target is searched for keys that the
-     * source lacks. A key that seems to differ (a suspect) goes to the SuspectRechecker, which reads it repeatedly until it is equal,
-     * different, or unsettled (it keeps changing). */
+    /* Per database: every key of the source is read on both sides and compared by digests, unless the QuickPass proves it equal. Then
+     * the target is searched for keys that the source lacks. A key that seems to differ (a suspect) goes to the SuspectRechecker, which
+     * reads it repeatedly until it is equal, different, or unsettled (it keeps changing). */
 
     /** The threads for watching the topologies. Each side has its own event loops for reading keys. */
     private static final int IO_THREADS = 2;
@@ -181,15 +179,6 @@ final class VerifyRun implements AutoCloseable {
     /** The longer round-trip time of the two sides. */
     RoundTripTime roundTripTime() {
         return source.roundTripTime().max(target.roundTripTime());
-    }
-
-    private static List<byte[]> unequal(PairedReader sides, List<byte[]> names) throws InterruptedException {
-        List<Both<KeyState>> states = sides.readStates(names);
-        return IntStream.range(0, names.size())
-                .filter(i ->
-                        KeyState.mayDiffer(states.get(i).source(), states.get(i).target()))
-                .mapToObj(names::get)
-                .toList();
     }
 
     /** Rereads these keys until each is equal, different or unsettled, and adds the verdicts to this run's result. */
@@ -341,28 +330,23 @@ final class VerifyRun implements AutoCloseable {
         PairedReader sides = readerFor(pair);
         SuspectRechecker rechecker = newRechecker(pair, sides, settings.settleTimeout());
         Future<?> recheckTask = inBackground(rechecker);
+        QuickPass quickPass = new QuickPass(source, target, pair, settings.map(), hashKey);
+        BatchExecutor.Work addSuspects = names -> addSuspects(pair, names, rechecker, deferred);
         KeyScan ofSource = new KeyScan(
                 source, pair.source(), settings.filter(), settings.slots(), settings.settleTimeout(), rate, threads);
-        Future<BitSet> comparing = inBackground(() -> ofSource.run(roundTripTime(), page -> {
-            addSuspects(pair, unequal(sides, page), rechecker, deferred);
-            keysInPhase.addAndGet(page.size());
-        }));
+        Future<BitSet> comparing = inBackground(
+                () -> scan(ofSource, names -> names, quickPass::notProvenEqual, sides::unequal, addSuspects));
         warnOfMissedSlots(
                 source, await(recheckTask, comparing, progress(Phase.COMPARE, pair, totals.source(), rechecker)));
         comparedKeys += keysInPhase.getAndSet(0);
         if (searchedDatabases.add(pair.target())) {
-            // The patterns match source names. If keys are renamed, scan all keys; sourceName() below returns null for
-            // those that are not selected.
+            // The patterns match source names. If keys are renamed, scan all keys; sourceNames() drops those that are
+            // not selected.
             KeyFilter filter = settings.map().renamesKeys() ? KeyFilter.ALL : settings.filter();
             KeyScan ofTarget = new KeyScan(
                     target, pair.target(), filter, settings.slotsAtTarget(), settings.settleTimeout(), rate, threads);
-            Future<BitSet> searching = inBackground(() -> ofTarget.run(roundTripTime(), page -> {
-                List<byte[]> names = page.stream()
-                        .flatMap(key -> Stream.ofNullable(settings.sourceName(key)))
-                        .toList();
-                addSuspects(pair, sides.missingAtSource(names), rechecker, deferred);
-                keysInPhase.addAndGet(names.size());
-            }));
+            Future<BitSet> searching = inBackground(() -> scan(
+                    ofTarget, settings::sourceNames, quickPass::notProvenToExist, sides::missingAtSource, addSuspects));
             warnOfMissedSlots(
                     target, await(recheckTask, searching, progress(Phase.EXTRA, pair, totals.target(), rechecker)));
         }
@@ -370,6 +354,34 @@ final class VerifyRun implements AutoCloseable {
         rechecker.complete();
         // Waits for the rechecker itself. This phase has no total, hence 0.
         await(recheckTask, recheckTask, progress(Phase.SETTLE, pair, 0, rechecker));
+    }
+
+    /** Maps a batch of keys to those that need the next step. */
+    private interface Step {
+        List<byte[]> apply(List<byte[]> keys) throws InterruptedException;
+    }
+
+    /** Checks the keys of a scan in two stages. Each has its own threads, so that their round trips overlap. */
+    private BitSet scan(
+            KeyScan scan, Step toSourceNames, Step quickCheck, Step fullCheck, BatchExecutor.Work addSuspects)
+            throws InterruptedException {
+        BatchExecutor fullChecks =
+                new BatchExecutor(threads, roundTripTime(), source.shards().size());
+        BitSet missedSlots = scan.run(roundTripTime(), batch -> {
+            List<byte[]> names = toSourceNames.apply(batch);
+            List<byte[]> unproven = quickCheck.apply(names);
+            keysInPhase.addAndGet(names.size() - unproven.size());
+            if (unproven.isEmpty()) {
+                addSuspects.process(unproven); // it may want to end the scan
+                return;
+            }
+            fullChecks.submit(unproven, keys -> {
+                addSuspects.process(fullCheck.apply(keys));
+                keysInPhase.addAndGet(keys.size());
+            });
+        });
+        fullChecks.await();
+        return missedSlots;
     }
 
     private static void addSuspects(

@@ -9,6 +9,7 @@ import dev.lockstep.topology.internal.KeySlot;
 import java.time.Duration;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -99,6 +100,11 @@ record VerifySettings(
         return map.sourceDatabases(atTarget).stream()
                 .filter(number -> databases.isEmpty() || databases.contains(number))
                 .toList();
+    }
+
+    /** The source names of those target keys that have one; see {@link #sourceName}. */
+    List<byte[]> sourceNames(List<byte[]> atTarget) {
+        return atTarget.stream().map(this::sourceName).filter(Objects::nonNull).toList();
     }
 
     /**

@@ -15,8 +15,16 @@ public final class RespBuffer {
     /** A type byte, 19 digits and CRLF. */
     private static final int MAX_HEADER_BYTES = 22;
 
-    private byte[] data = new byte[256];
+    private byte[] data;
     private int length;
+
+    public RespBuffer() {
+        this(256);
+    }
+
+    public RespBuffer(int initialCapacity) {
+        data = new byte[initialCapacity];
+    }
 
     public int length() {
         return length;

@@ -34,6 +34,9 @@ public record KeyFilter(List<Glob> include, List<Glob> exclude) {
      * applied to the final name.
      */
     public boolean matchesFinalName(byte[] key) {
+        if (isAll()) {
+            return true;
+        }
         byte[] finalName = Staging.finalNameOf(key);
         // The same array is returned if the name is not temporary.
         return finalName == key ? matches(key) : matchesFinalName(finalName);

@@ -1,0 +1,152 @@
+package dev.lockstep.sync.verify;
+
+import dev.lockstep.sync.internal.key.HashKey;
+import dev.lockstep.sync.internal.key.KeyMapping;
+import dev.lockstep.sync.verify.QuickReader.Read;
+import dev.lockstep.sync.verify.VerifyRun.DatabasePair;
+import io.lettuce.core.RedisException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Proves small keys equal by comparing the replies of the source and the target, without decoding them. It never reports a difference: a
+ * key that it cannot prove equal, for whatever reason, is left to the {@link PairedReader}. Thread-safe.
+ */
+final class QuickPass {
+    /* A batch takes up to three round trips:
+     *
+     *     source                                  target
+     *  1  TYPE                                    MEMORY USAGE
+     *  2  strings: GETRANGE, PEXPIRETIME          strings: GETRANGE, PEXPIRETIME
+     *     others: MEMORY USAGE
+     *  3  others: DUMP, PEXPIRETIME               others: DUMP, PEXPIRETIME
+     *
+     * The sizes bound every reply, and keep a large value from being read twice. A dump includes the type and the expiry times of hash
+     * fields. Strings are not dumped, because the server would compress them. */
+
+    private static final int MAX_STRING_BYTES = StringContentReader.FIRST_BYTES;
+
+    /** Compressing a larger dump can cost the server more than returning the elements. */
+    private static final int MAX_DUMPED_BYTES = 1 << 10;
+
+    private final Side source;
+    private final Side target;
+    private final DatabasePair databases;
+    private final KeyMapping mapping;
+    private final HashKey hashKey;
+
+    private final BatchSkipper comparisons = new BatchSkipper();
+    private final BatchSkipper existenceChecks = new BatchSkipper();
+    /** Equal values have different dumps if they are hash tables, or if the two releases encode their type differently. */
+    private final Map<String, BatchSkipper> dumpsByType = new ConcurrentHashMap<>();
+
+    QuickPass(Side source, Side target, DatabasePair databases, KeyMapping mapping, HashKey hashKey) {
+        this.source = source;
+        this.target = target;
+        this.databases = databases;
+        this.mapping = mapping;
+        this.hashKey = hashKey;
+    }
+
+    private record Key(Read atSource, Read atTarget) {
+        boolean isEqual() {
+            return atSource.provesEqualTo(atTarget);
+        }
+    }
+
+    /** Returns those of the source's keys that may differ in the target. */
+    List<byte[]> notProvenEqual(List<byte[]> names) throws InterruptedException {
+        if (!target.hasDatabase(databases.target()) || comparisons.skipsBatch()) {
+            return names;
+        }
+        List<byte[]> unproven = new ArrayList<>();
+        try (QuickReader fromSource = new QuickReader(source, databases.source(), hashKey);
+                QuickReader fromTarget = new QuickReader(target, databases.target(), hashKey)) {
+            List<Key> keys = new ArrayList<>(names.size());
+            for (byte[] name : names) {
+                keys.add(new Key(fromSource.newRead(name), fromTarget.newRead(mapping.targetName(name))));
+            }
+            read(keys, fromSource, fromTarget);
+            for (int i = 0; i < names.size(); i++) {
+                if (!keys.get(i).isEqual()) {
+                    unproven.add(names.get(i));
+                }
+            }
+        } catch (RedisException e) {
+            unproven = names; // the paired reader retries, and reports a lasting failure
+        }
+        comparisons.record(names.size(), names.size() - unproven.size());
+        return unproven;
+    }
+
+    private void read(List<Key> keys, QuickReader fromSource, QuickReader fromTarget) throws InterruptedException {
+        for (Key key : keys) {
+            if (key.atTarget.requestSize()) {
+                key.atSource.requestType();
+            }
+        }
+        QuickReader.execute(fromSource, fromTarget);
+
+        Map<String, List<Key>> dumpedByType = new HashMap<>();
+        long bytesLeft = Math.min(source.bytesPerRound(), target.bytesPerRound());
+        for (Key key : keys) {
+            String type = key.atSource.type();
+            boolean isString = type.equals("string");
+            if (bytesLeft <= 0 || !key.atTarget.isAtMost(isString ? MAX_STRING_BYTES : MAX_DUMPED_BYTES)) {
+                continue;
+            }
+            int bytes = key.atTarget.size();
+            bytesLeft -= bytes;
+            if (isString) {
+                key.atSource.requestString(bytes);
+                key.atTarget.requestString(bytes);
+            } else {
+                dumpedByType.computeIfAbsent(type, unused -> new ArrayList<>()).add(key);
+            }
+        }
+        dumpedByType.keySet().removeIf(type -> dumpsOf(type).skipsBatch());
+        List<Key> dumped = new ArrayList<>();
+        for (List<Key> ofType : dumpedByType.values()) {
+            for (Key key : ofType) {
+                if (key.atTarget.mayDump() && key.atSource.requestSize()) {
+                    dumped.add(key);
+                }
+            }
+        }
+        QuickReader.execute(fromSource, fromTarget);
+
+        for (Key key : dumped) {
+            if (key.atSource.isAtMost(MAX_DUMPED_BYTES) && key.atSource.mayDump()) {
+                key.atSource.requestDump();
+                key.atTarget.requestDump();
+            }
+        }
+        QuickReader.execute(fromSource, fromTarget);
+
+        dumpedByType.forEach((type, ofType) -> dumpsOf(type).record(ofType.size(), (int)
+                ofType.stream().filter(Key::isEqual).count()));
+    }
+
+    private BatchSkipper dumpsOf(String type) {
+        return dumpsByType.computeIfAbsent(type, unused -> new BatchSkipper());
+    }
+
+    /** Returns no keys if one EXISTS shows that the source has them all, and else all of them. */
+    List<byte[]> notProvenToExist(List<byte[]> names) throws InterruptedException {
+        // A cluster refuses a command with keys of several slots.
+        if (names.isEmpty() || source.isCluster() || existenceChecks.skipsBatch()) {
+            return names;
+        }
+        boolean allExist;
+        try (QuickReader fromSource = new QuickReader(source, databases.source(), hashKey)) {
+            allExist = fromSource.allExist(names);
+        } catch (RedisException e) {
+            allExist = false;
+        }
+        existenceChecks.record(1, allExist ? 1 : 0);
+        return allExist ? List.of() : names;
+    }
+}
