@@ -27,7 +27,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class SnapshotBatch implements Consumer<Reply> {
 
-    private static final int MAX_MSET_PAIRS = 64;
+    /** With these limits, one MSET blocks the target for less than a millisecond. */
+    private static final int MAX_MSET_PAIRS = 512;
+
+    private static final int MAX_MSET_BYTES = 64 << 10;
 
     private static final byte[] MSET = ascii("$4\r\nMSET\r\n");
     private static final byte[] UNLINK = ascii("$6\r\nUNLINK\r\n");
@@ -156,7 +159,7 @@ final class SnapshotBatch implements Consumer<Reply> {
         }
         msetArgs.writeBulk(key.data(), key.from(), key.length());
         msetArgs.writeBulk(value.data(), value.from(), value.length());
-        if (++msetPairs == MAX_MSET_PAIRS || msetArgs.length() >= RespBuffer.DIRECT_WRITE_BYTES) {
+        if (++msetPairs == MAX_MSET_PAIRS || msetArgs.length() >= MAX_MSET_BYTES) {
             finishMset();
         }
     }
@@ -167,7 +170,12 @@ final class SnapshotBatch implements Consumer<Reply> {
             recordPosition(msetPosition);
             smallCommands.writeHeader('*', 1 + 2L * msetPairs);
             smallCommands.writeBytes(MSET);
-            smallCommands.drainFrom(msetArgs);
+            if (msetArgs.length() < RespBuffer.DIRECT_WRITE_BYTES) {
+                smallCommands.drainFrom(msetArgs);
+            } else {
+                smallCommands.drainTo(buffer());
+                msetArgs.drainTo(buffer());
+            }
             endOverwrite(msetPosition);
             msetPairs = 0;
             drainSmallCommandsIfFull();

@@ -8,7 +8,7 @@ import java.nio.ByteOrder;
 /** The checksum of snapshots and payloads: CRC-64 with the polynomial of Jones, reflected, as Redis computes it. */
 final class Crc64 {
 
-    /* Slicing-by-8: each of eight byte positions has its own table of that byte's contribution to the remainder. So the eight
+    /* Slicing-by-16: each of 16 byte positions has its own table of that byte's contribution to the remainder. So the 16
      * look-ups do not depend on each other, as they would byte by byte. */
     private static final long POLYNOMIAL = 0x95ac9329ac4bc9b5L;
 
@@ -18,7 +18,7 @@ final class Crc64 {
     private Crc64() {}
 
     private static long[] tables() {
-        long[] tables = new long[8 * 256];
+        long[] tables = new long[16 * 256];
         for (int i = 0; i < 256; i++) {
             long crc = i;
             for (int bit = 0; bit < 8; bit++) {
@@ -41,8 +41,13 @@ final class Crc64 {
     static long update(long crc, byte[] data, int from, int length) {
         int at = from;
         int end = from + length;
-        for (; end - at >= 8; at += 8) {
-            crc = updateByEight(crc ^ (long) LONG.get(data, at));
+        for (; end - at >= 16; at += 16) {
+            crc = contributionOfEight(crc ^ (long) LONG.get(data, at), 8)
+                    ^ contributionOfEight((long) LONG.get(data, at + 8), 0);
+        }
+        if (end - at >= 8) {
+            crc = contributionOfEight(crc ^ (long) LONG.get(data, at), 0);
+            at += 8;
         }
         for (; at < end; at++) {
             crc = update(crc, data[at]);
@@ -57,7 +62,7 @@ final class Crc64 {
         }
         ByteBuffer words = data.duplicate().order(ByteOrder.LITTLE_ENDIAN);
         while (words.remaining() >= 8) {
-            crc = updateByEight(crc ^ words.getLong());
+            crc = contributionOfEight(crc ^ words.getLong(), 0);
         }
         while (words.hasRemaining()) {
             crc = update(crc, words.get());
@@ -65,15 +70,16 @@ final class Crc64 {
         return crc;
     }
 
-    private static long updateByEight(long mixed) {
-        long[] t = TABLES;
-        return t[7 * 256 + ((int) mixed & 0xff)]
-                ^ t[6 * 256 + ((int) (mixed >>> 8) & 0xff)]
-                ^ t[5 * 256 + ((int) (mixed >>> 16) & 0xff)]
-                ^ t[4 * 256 + ((int) (mixed >>> 24) & 0xff)]
-                ^ t[3 * 256 + ((int) (mixed >>> 32) & 0xff)]
-                ^ t[2 * 256 + ((int) (mixed >>> 40) & 0xff)]
-                ^ t[256 + ((int) (mixed >>> 48) & 0xff)]
-                ^ t[(int) (mixed >>> 56)];
+    /** What eight bytes contribute to the remainder, if so many more bytes follow them in their slice. */
+    private static long contributionOfEight(long word, int bytesAfter) {
+        return contributionOfFour((int) word, bytesAfter + 4) ^ contributionOfFour((int) (word >>> 32), bytesAfter);
+    }
+
+    private static long contributionOfFour(int word, int bytesAfter) {
+        int table = 256 * bytesAfter;
+        return TABLES[table + 3 * 256 + (word & 0xff)]
+                ^ TABLES[table + 2 * 256 + (word >>> 8 & 0xff)]
+                ^ TABLES[table + 256 + (word >>> 16 & 0xff)]
+                ^ TABLES[table + (word >>> 24)];
     }
 }

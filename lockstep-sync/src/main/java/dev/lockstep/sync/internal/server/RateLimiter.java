@@ -33,10 +33,11 @@ public final class RateLimiter {
     }
 
     /** Takes the permits, and returns the nanoseconds until they are available. */
-    public synchronized long reserve(long permits) {
-        if (perSecond == 0) {
-            return 0;
-        }
+    public long reserve(long permits) {
+        return perSecond == 0 ? 0 : reserveLimited(permits);
+    }
+
+    private synchronized long reserveLimited(long permits) {
         long nowNanos = nanoClock.getAsLong();
         if (!started || nextFreeNanos < nowNanos) {
             started = true;

@@ -10,6 +10,7 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelOption;
 import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.EventLoop;
 import io.netty.handler.ssl.SslHandler;
@@ -23,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -84,7 +86,9 @@ public final class ServerLink {
     private @Nullable Consumer<ByteBuf> rawReceiver;
     private @Nullable String closeReason;
     private @Nullable RequestWrapper wrapper;
-    private boolean isPaced;
+    /** Maps the size of a socket read to the nanoseconds until the next one. */
+    private LongUnaryOperator pauseAfterRead = bytes -> 0;
+
     private long currentReadBytes;
     private boolean usedSinceIdleCheck;
     /** Whether the last write expected no reply, and so may be only a part of a request, which a PING would corrupt. */
@@ -243,18 +247,22 @@ public final class ServerLink {
         write(Unpooled.EMPTY_BUFFER, new Expected(reply -> {}, 1, receiver));
     }
 
-    /**
-     * Lets the connection pause reading for a few milliseconds, so that fewer and larger socket reads are made. Connections that share a
-     * {@code ReadPacer} pause together.
-     */
-    public void enablePacing() {
-        runOnLoop(() -> isPaced = true);
+    /** From now on, pauses between socket reads as suits a replication stream; see {@link ReadPacer}. */
+    public void paceStreamReads() {
+        runOnLoop(() -> pauseAfterRead = pacer::pauseNanosAfter);
+    }
+
+    /** From now on, pauses between socket reads as suits a snapshot; see {@link SnapshotReadPacer}. */
+    public void paceSnapshotReads() {
+        SnapshotReadPacer snapshotPacer = new SnapshotReadPacer(
+                System::nanoTime, () -> channel.config().getOption(ChannelOption.SO_RCVBUF), roundTripTime());
+        runOnLoop(() -> pauseAfterRead = snapshotPacer::pauseNanosAfter);
     }
 
     private void pauseReadsIfDue() {
-        long pauseNanos = isPaced && currentReadBytes > 0 ? pacer.pauseNanosAfter(currentReadBytes) : 0;
+        long pauseNanos = currentReadBytes > 0 && channel.isActive() ? pauseAfterRead.applyAsLong(currentReadBytes) : 0;
         currentReadBytes = 0;
-        if (pauseNanos > 0 && !lost) {
+        if (pauseNanos > 0) {
             channel.config().setAutoRead(false);
             loop.schedule(() -> channel.config().setAutoRead(true), pauseNanos, TimeUnit.NANOSECONDS);
         }

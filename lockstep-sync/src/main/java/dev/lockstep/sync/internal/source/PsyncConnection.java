@@ -349,6 +349,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     @Override
     public void onSnapshotStart(long length) throws IOException {
         LOG.debug("Receiving the snapshot of {}", node);
+        link().paceSnapshotReads();
         if (length >= 0) {
             snapshot().setExpectedLength(length);
         }
@@ -396,8 +397,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         receivingSnapshot = false;
         streaming = true;
         owner.nodes().clearAvoided();
-        // Allows short pauses between socket reads, so that each read brings more data.
-        link().enablePacing();
+        link().paceStreamReads();
         LOG.debug("Receiving the replication stream of {} from offset {}", node, current.endOffset());
         owner.setState(new SourceState.Streaming(current));
         acknowledgeRepeatedly(FIRST_ACKNOWLEDGEMENTS);
