@@ -15,6 +15,7 @@ import dev.lockstep.cli.operate.WatchCommand;
 import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -22,21 +23,6 @@ import picocli.CommandLine.Mixin;
 /** The root command, which prints a short help when it has no subcommand. */
 @Command(
         name = "lockstep",
-        subcommands = {
-            UpCommand.class,
-            StatusCommand.class,
-            DoctorCommand.class,
-            WatchCommand.class,
-            SwitchoverCommand.class,
-            ProxyCommand.class,
-            SyncCommand.class,
-            VerifyCommand.class,
-            CutOverCommand.class,
-            BackupCommand.class,
-            RestoreCommand.class,
-            DrillCommand.class,
-            HelpCommand.class
-        },
         description =
                 "Starts, watches, copies and compares Redis and Valkey deployments, and tests clients while servers"
                         + " die.",
@@ -51,8 +37,36 @@ import picocli.CommandLine.Mixin;
             "  130  interrupted before there was a result"
         })
 final class LockstepCommand implements Callable<Integer> {
+    /** In the order of the help. They are not in the annotation, from which picocli would always build all of them. */
+    private static final List<Class<?>> SUBCOMMANDS = List.of(
+            UpCommand.class,
+            StatusCommand.class,
+            DoctorCommand.class,
+            WatchCommand.class,
+            SwitchoverCommand.class,
+            ProxyCommand.class,
+            SyncCommand.class,
+            VerifyCommand.class,
+            CutOverCommand.class,
+            BackupCommand.class,
+            RestoreCommand.class,
+            DrillCommand.class,
+            HelpCommand.class);
+
     @Mixin
     private final CommonOptions common = new CommonOptions();
+
+    /** The subcommand that the first argument names, or else all of them. {@code help} also needs all, to describe them. */
+    static List<Class<?>> subcommandsFor(String... args) {
+        for (Class<?> type : SUBCOMMANDS) {
+            if (args.length > 0
+                    && type != HelpCommand.class
+                    && type.getAnnotation(Command.class).name().equals(args[0])) {
+                return List.of(type);
+            }
+        }
+        return SUBCOMMANDS;
+    }
 
     @Override
     public Integer call() {

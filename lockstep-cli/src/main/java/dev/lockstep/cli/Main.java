@@ -24,7 +24,7 @@ public final class Main {
     private Main() {}
 
     public static void main(String[] args) {
-        int code = commandLine()
+        int code = commandLineFor(args)
                 .setOut(writer(FileDescriptor.out))
                 .setErr(writer(FileDescriptor.err))
                 .execute(args);
@@ -36,9 +36,20 @@ public final class Main {
         return new PrintWriter(new FileOutputStream(descriptor), true, StandardCharsets.UTF_8);
     }
 
+    /** The command line with all subcommands. */
     public static CommandLine commandLine() {
+        return commandLineFor();
+    }
+
+    /** Builds only the subcommands that these arguments need, because picocli's reflection is a large part of the start. */
+    static CommandLine commandLineFor(String... args) {
         FailureHandler failures = new FailureHandler();
-        CommandLine commandLine = new CommandLine(new LockstepCommand())
+        CommandLine commandLine = new CommandLine(new LockstepCommand());
+        // First, because a setting reaches only the subcommands that are already there.
+        for (Class<?> type : LockstepCommand.subcommandsFor(args)) {
+            commandLine.addSubcommand(new CommandLine(type)); // only this constructor applies a model transformer
+        }
+        commandLine
                 .registerConverter(Path.class, new ParsingConverter<>(TypedPath::of))
                 .registerConverter(NodeAddress.class, new ParsingConverter<>(NodeAddress::parse))
                 .registerConverter(Member.class, new ParsingConverter<>(Member::parse))
