@@ -13,6 +13,7 @@
   <description>Shards, primaries, replicas, histories and offsets: observed, verified, published.</description>
 
   <properties>
+    <string.concat>inline</string.concat>
     <module.name>dev.lockstep.topology</module.name>
   </properties>
 
