@@ -47,12 +47,15 @@ find_java() {
   exit 1
 }
 
+# Nobody records the events of these libraries, and preparing them takes a tenth of a short command's time.
+without_jfr=(-Dio.lettuce.core.jfr=false -Dio.netty.jfr.enabled=false)
+
 # archive_classes JAR: writes classes.jsa beside it, with which the JVM starts in half the time. The command also works without.
 archive_classes() {
   local archive=${1%/*}/classes.jsa
   rm -f "$archive"
-  "$java_home/bin/java" -XX:ArchiveClassesAtExit="$archive.part" -Xlog:disable -cp "$1" dev.lockstep.cli.ClassArchive \
-    status --color always 'redis-sentinel://127.0.0.1:1#warm-up' >/dev/null 2>&1 || true
+  "$java_home/bin/java" -XX:ArchiveClassesAtExit="$archive.part" -Xlog:disable -XX:TieredStopAtLevel=1 "${without_jfr[@]}" \
+    -cp "$1" dev.lockstep.cli.ClassArchive >/dev/null 2>&1 || true
   if [ -f "$archive.part" ]; then mv -f "$archive.part" "$archive"; fi
 }
 
@@ -68,14 +71,16 @@ launch() {
   terminals=0
   if [ -t 1 ]; then terminals=$terminals,1; fi
   if [ -t 2 ]; then terminals=$terminals,2; fi
-  options=(-Dlockstep.command="$typed" -Dlockstep.terminals="$terminals" -Xshare:auto -Xlog:disable -Xlog:all=error:stderr)
-  # Nobody records the events of these libraries, and preparing them takes a tenth of a short command's time.
-  options+=(-Dio.lettuce.core.jfr=false -Dio.netty.jfr.enabled=false)
+  options=(-Dlockstep.command="$typed" -Dlockstep.terminals="$terminals" "${without_jfr[@]}")
+  # Another Java than the one that wrote the archive starts without it, and would log that as an error.
+  options+=(-Xshare:auto -Xlog:disable '-Xlog:all=error,cds*=off:stderr')
   if [ -f "$archive" ]; then options+=(-XX:SharedArchiveFile="$archive"); fi
   # The optimising compiler halves the cost of a write or a key. With its usual thresholds and inlining it would also compile what only
   # the start runs, and take more processor time than a copy of a million keys.
   for_data=(-XX:+UseSerialGC -XX:Tier4InvocationThreshold=100000 -XX:Tier4MinInvocationThreshold=20000
     -XX:Tier4CompileThreshold=200000 -XX:Tier4BackEdgeThreshold=1000000 -XX:FreqInlineSize=100 -XX:InlineSmallCode=1000)
+  # The same holds for the quick compiler. What runs for each key still reaches these thresholds within the first thousand keys.
+  for_data+=(-XX:Tier3InvocationThreshold=1000 -XX:Tier3MinInvocationThreshold=500 -XX:Tier3CompileThreshold=5000)
   # Without these options, the size of a service would follow the machine's, and it would outlive threads that ran out of memory.
   small=(-Xms28m -Xmn12m -XX:MinHeapFreeRatio=15 -XX:MaxHeapFreeRatio=30 -Dio.netty.allocator.type=pooled -XX:+ExitOnOutOfMemoryError)
   # For the other commands, that compiler and a parallel collector take more than they give. Only a drill computes for minutes.

@@ -70,6 +70,9 @@ class PackagesIT {
         installed.install(); // as an upgrade does
         String line = "_JAVA_OPTIONS=-Xlog:class+load lockstep --version | grep 'cli.Main \\|^lockstep '";
         assertThat(installed.succeeds(line)).contains("shared objects file (top)");
+        // The training run executes no restore, so it must have linked this lambda by name.
+        String lambda = "_JAVA_OPTIONS=-Xlog:class+load lockstep restore --list . | grep 'LoadProgress..Lambda'";
+        assertThat(installed.succeeds(lambda)).contains("shared objects file (top)");
 
         Files.delete(installed.prefix().resolve("lib/lockstep/classes.jsa"));
         assertThat(installed.succeeds(line))
