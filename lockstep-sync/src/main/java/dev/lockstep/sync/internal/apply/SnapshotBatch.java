@@ -52,7 +52,7 @@ final class SnapshotBatch implements Consumer<Reply> {
     private final RespBuffer smallCommands = new RespBuffer();
 
     /** The arguments of the unfinished MSET, which comes last. */
-    private final RespBuffer msetArgs = new RespBuffer();
+    private final RespBuffer msetArgs;
 
     /** The keys that the next write unlinks first, in one transaction. */
     private final RespBuffer unlinkArgs = new RespBuffer();
@@ -73,9 +73,16 @@ final class SnapshotBatch implements Consumer<Reply> {
     /**
      * @param startPosition the snapshot position of the first key
      * @param capacityBytes the initial size of the buffer
+     * @param msetArgs an empty buffer, which the next batch may use once this one is sent
      */
     SnapshotBatch(
-            TargetNode node, long startPosition, int capacityBytes, boolean ignoresMissingKeys, boolean mayUnlink) {
+            TargetNode node,
+            long startPosition,
+            int capacityBytes,
+            boolean ignoresMissingKeys,
+            boolean mayUnlink,
+            RespBuffer msetArgs) {
+        this.msetArgs = msetArgs;
         this.mayUnlink = mayUnlink;
         this.ignoresMissingKeys = ignoresMissingKeys;
         this.node = node;

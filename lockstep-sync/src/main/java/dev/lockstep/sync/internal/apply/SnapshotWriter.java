@@ -48,6 +48,9 @@ public final class SnapshotWriter {
     private final UnlinkBudget unlinkBudget = new UnlinkBudget();
     private final ValueProgress progress;
     private final ArrayDeque<SnapshotBatch> inFlight = new ArrayDeque<>();
+    /** Shared by the batches, so that those in flight hold no heap for it. */
+    private final RespBuffer msetArgs = new RespBuffer();
+
     private @Nullable SnapshotBatch openBatch;
     private int selectedDatabase;
     private int flushThresholdBytes;
@@ -255,7 +258,12 @@ public final class SnapshotWriter {
             // Several batches fit into the node's in-flight budget, so the target need not wait for the next one.
             flushThresholdBytes = Math.min(MAX_BATCH_BYTES, primary.maxInFlightBytes() / 4);
             batch = new SnapshotBatch(
-                    primary, position, flushThresholdBytes + flushThresholdBytes / 4, ignoresMissingKeys, unlinksFirst);
+                    primary,
+                    position,
+                    flushThresholdBytes + flushThresholdBytes / 4,
+                    ignoresMissingKeys,
+                    unlinksFirst,
+                    msetArgs);
             openBatch = batch;
         }
         return batch;

@@ -41,7 +41,7 @@ public final class ServerLinkOpener {
 
     private static final int LOW_WATER = 256 << 10;
     private static final int HIGH_WATER = 1 << 20;
-    private static final int READ_BYTES = 1 << 20;
+    static final int MAX_READ_BYTES = 1 << 20;
 
     private static final AddressResolverGroup<?> RESOLVER = NameResolver.standard();
 
@@ -113,7 +113,9 @@ public final class ServerLinkOpener {
                 .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) Math.min(timeoutMillis, Integer.MAX_VALUE))
                 .option(ChannelOption.TCP_NODELAY, true)
                 .option(ChannelOption.WRITE_BUFFER_WATER_MARK, new WriteBufferWaterMark(LOW_WATER, HIGH_WATER))
-                .option(ChannelOption.RECVBUF_ALLOCATOR, new AdaptiveRecvByteBufAllocator(2048, 16 << 10, READ_BYTES))
+                .option(
+                        ChannelOption.RECVBUF_ALLOCATOR,
+                        new AdaptiveRecvByteBufAllocator(2048, 16 << 10, MAX_READ_BYTES))
                 .handler(new ChannelInitializer<>() {
                     @Override
                     protected void initChannel(Channel channel) {

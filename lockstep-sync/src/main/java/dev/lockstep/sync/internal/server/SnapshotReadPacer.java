@@ -15,6 +15,9 @@ final class SnapshotReadPacer {
     /** Limits the pauses that stall the sender to 2% of the time. The kernel may enlarge the receive buffer after each of them. */
     static final long SUSPENSION_NANOS = 50 * PAUSE_NANOS;
 
+    /** A read of nearly the maximum size has probably left data in the socket. */
+    private static final int FULL_READ_BYTES = ServerLinkOpener.MAX_READ_BYTES / 4 * 3;
+
     private final LongSupplier nanoClock;
     private final IntSupplier receiveBufferBytes;
     private final boolean isDistant;
@@ -35,8 +38,8 @@ final class SnapshotReadPacer {
         if (isDistant || nowNanos - resumeAtNanos < 0) {
             return 0;
         }
-        // The kernel's overhead can take half of the buffer, so it may have been full.
-        if (bytes >= receiveBufferBytes.getAsInt() / 3) {
+        // The kernel's overhead can take half of the receive buffer, so a third of it may have been all that fits.
+        if (bytes >= Math.min(FULL_READ_BYTES, receiveBufferBytes.getAsInt() / 3)) {
             resumeAtNanos = nowNanos + SUSPENSION_NANOS;
             return 0;
         }

@@ -21,10 +21,13 @@ class SnapshotReadPacerTest {
         long nanosPerPiece = NANOS_PER_SECOND * PIECE_BYTES / bytesPerSecond;
         long bytes = 0;
         long reads = 0;
+        long unread = 0;
         for (long pauseNanos = 0; nowNanos < NANOS_PER_SECOND; reads++) {
-            long waitNanos = Math.max(pauseNanos, nanosPerPiece);
+            long waitNanos = Math.max(pauseNanos, unread > 0 ? 0 : nanosPerPiece);
             nowNanos += waitNanos;
-            long read = Math.min(receiveBufferBytes / 2, PIECE_BYTES * waitNanos / nanosPerPiece);
+            unread = Math.min(receiveBufferBytes / 2, unread + PIECE_BYTES * waitNanos / nanosPerPiece);
+            long read = Math.min(unread, ServerLinkOpener.MAX_READ_BYTES);
+            unread -= read;
             bytes += read;
             pauseNanos = pacer.pauseNanosAfter(read);
         }
@@ -37,7 +40,13 @@ class SnapshotReadPacerTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"100000000, 6291456", "100000000, 131072", "2000000000, 6291456", "2000000000, 131072"})
+    @CsvSource({
+        "100000000, 6291456",
+        "100000000, 131072",
+        "700000000, 33554432",
+        "2000000000, 6291456",
+        "2000000000, 131072"
+    })
     void hardlySlowsTheSender(long bytesPerSecond, int receiveBufferBytes) {
         assertThat(transfer(bytesPerSecond, receiveBufferBytes).bytes()).isGreaterThan(bytesPerSecond / 100 * 97);
     }
