@@ -130,7 +130,8 @@ final class SharedLoads {
     private static void supersede(@Nullable LoadTicket ticket) {
         if (ticket != null) {
             ticket.superseded = true;
-            // An immediate DEL would precede the caller's write, and another process could start a load in between.
+            // The check delays the DEL, usually until after the caller's write. Before it, another process would load
+            // again.
             ticket.releaseClaim(LoadClaims.Claim::releaseIfStillHeld);
         }
     }

@@ -58,7 +58,7 @@ final class BatchExecutor {
                 permits.release();
             }
         });
-        rethrow();
+        throwIfFailed();
     }
 
     void fail(Throwable cause) {
@@ -69,10 +69,11 @@ final class BatchExecutor {
     void await() throws InterruptedException {
         permits.acquire(maxConcurrent);
         permits.release(maxConcurrent);
-        rethrow();
+        throwIfFailed();
     }
 
-    private void rethrow() throws InterruptedException {
+    /** Throws the first failure of any batch so far. */
+    void throwIfFailed() throws InterruptedException {
         Throwable cause = failure.get();
         if (cause instanceof InterruptedException) {
             throw new InterruptedException("Stopped");

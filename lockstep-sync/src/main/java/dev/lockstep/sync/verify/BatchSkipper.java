@@ -2,19 +2,23 @@ package dev.lockstep.sync.verify;
 
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** Suspends a shortcut for some batches after it has failed for most keys of a batch, since those keys are read twice. Thread-safe. */
+/**
+ * Suspends a shortcut after it has failed for most keys of a batch, since those keys are read twice. An occasional batch tries it again.
+ * Thread-safe.
+ */
 final class BatchSkipper {
 
-    static final int SKIPPED_BATCHES = 32;
+    private static final int BATCHES_PER_TRIAL = 32;
 
-    private final AtomicInteger batchesToSkip = new AtomicInteger();
+    /** 0 while the shortcut is not suspended. */
+    private final AtomicInteger batchesUntilTrial = new AtomicInteger();
 
-    /** Call it once for each batch. */
-    boolean skipsBatch() {
-        return batchesToSkip.getAndUpdate(batches -> Math.max(0, batches - 1)) > 0;
+    /** Counts a batch, and returns whether it is to go without the shortcut. */
+    boolean skipNextBatch() {
+        return batchesUntilTrial.getAndUpdate(left -> left == 1 ? BATCHES_PER_TRIAL : Math.max(0, left - 1)) > 1;
     }
 
     void record(int tried, int succeeded) {
-        batchesToSkip.set(2 * succeeded < tried ? SKIPPED_BATCHES : 0);
+        batchesUntilTrial.set(2 * succeeded < tried ? BATCHES_PER_TRIAL : 0);
     }
 }

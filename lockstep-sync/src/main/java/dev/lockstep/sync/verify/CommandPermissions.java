@@ -14,26 +14,26 @@ final class CommandPermissions {
     private final Set<String> allowed = ConcurrentHashMap.newKeySet();
     private boolean wasRefused; // guarded by this
 
-    boolean isKnownToAllow(String commandName) {
-        return allowed.contains(commandName);
-    }
-
     /**
-     * Whether the server allows a command. If that is not known yet, it sends {@code probe}.
+     * Returns whether the server allows commands of this name. If that is not known yet, it sends the command and waits for the reply.
      *
      * @throws io.lettuce.core.RedisException if the server does not answer
      */
-    synchronized boolean allows(ReadConnection connection, ReadCommand probe) throws InterruptedException {
-        if (!wasRefused && !allowed.contains(probe.commandName())) {
-            connection.execute(List.of(probe));
-            String refusal = probe.refusal();
+    boolean probe(ReadConnection connection, ReadCommand command) throws InterruptedException {
+        return allowed.contains(command.name()) || probeOnce(connection, command);
+    }
+
+    private synchronized boolean probeOnce(ReadConnection connection, ReadCommand command) throws InterruptedException {
+        if (!wasRefused && !allowed.contains(command.name())) {
+            connection.execute(List.of(command));
+            String refusal = command.refusal();
             // A server checks that a command exists and is permitted before it redirects it or postpones it.
             if (refusal == null || ErrorCode.of(refusal).isTransientForReads()) {
-                allowed.add(probe.commandName());
+                allowed.add(command.name());
             } else {
                 wasRefused = true;
             }
         }
-        return allowed.contains(probe.commandName());
+        return allowed.contains(command.name());
     }
 }

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
@@ -24,9 +25,10 @@ final class QuickPass {
      *     others: MEMORY USAGE
      *  3  others: DUMP, PEXPIRETIME               others: DUMP, PEXPIRETIME
      *
-     * The sizes bound every reply, and keep a large value from being read twice. A dump includes the type and the expiry times of hash
+     * The sizes keep a large value from being dumped or read twice. A dump includes the type and the expiry times of hash
      * fields. Strings are not dumped, because the server would compress them. */
 
+    private static final String STRING = "string";
     private static final int MAX_STRING_BYTES = StringContentReader.FIRST_BYTES;
 
     /** Compressing a larger dump can cost the server more than returning the elements. */
@@ -41,7 +43,9 @@ final class QuickPass {
     private final BatchSkipper comparisons = new BatchSkipper();
     private final BatchSkipper existenceChecks = new BatchSkipper();
     /** Equal values have different dumps if they are hash tables, or if the two releases encode their type differently. */
-    private final Map<String, BatchSkipper> dumpsByType = new ConcurrentHashMap<>();
+    private final Map<String, BatchSkipper> skippersByType = new ConcurrentHashMap<>();
+
+    private final Set<String> seenTypes = ConcurrentHashMap.newKeySet();
 
     QuickPass(Side source, Side target, DatabasePair databases, KeyMapping mapping, HashKey hashKey) {
         this.source = source;
@@ -59,7 +63,7 @@ final class QuickPass {
 
     /** Returns those of the source's keys that may differ in the target. */
     List<byte[]> notProvenEqual(List<byte[]> names) throws InterruptedException {
-        if (!target.hasDatabase(databases.target()) || comparisons.skipsBatch()) {
+        if (!target.hasDatabase(databases.target()) || comparisons.skipNextBatch()) {
             return names;
         }
         List<byte[]> unproven = new ArrayList<>();
@@ -84,41 +88,27 @@ final class QuickPass {
 
     private void read(List<Key> keys, QuickReader fromSource, QuickReader fromTarget) throws InterruptedException {
         for (Key key : keys) {
-            if (key.atTarget.requestSize()) {
+            if (key.atTarget.requestMemoryUsage(/* isExact= */ false)) {
                 key.atSource.requestType();
             }
         }
         QuickReader.execute(fromSource, fromTarget);
 
-        Map<String, List<Key>> dumpedByType = new HashMap<>();
-        long bytesLeft = Math.min(source.bytesPerRound(), target.bytesPerRound());
-        for (Key key : keys) {
-            String type = key.atSource.type();
-            boolean isString = type.equals("string");
-            if (bytesLeft <= 0 || !key.atTarget.isAtMost(isString ? MAX_STRING_BYTES : MAX_DUMPED_BYTES)) {
-                continue;
-            }
-            int bytes = key.atTarget.size();
-            bytesLeft -= bytes;
-            if (isString) {
-                key.atSource.requestString(bytes);
-                key.atTarget.requestString(bytes);
-            } else {
-                dumpedByType.computeIfAbsent(type, unused -> new ArrayList<>()).add(key);
-            }
-        }
-        dumpedByType.keySet().removeIf(type -> dumpsOf(type).skipsBatch());
-        List<Key> dumped = new ArrayList<>();
-        for (List<Key> ofType : dumpedByType.values()) {
+        Map<String, List<Key>> candidates = smallKeysByType(keys);
+        List<Key> toDump = new ArrayList<>();
+        for (List<Key> ofType : candidates.values()) {
             for (Key key : ofType) {
-                if (key.atTarget.mayDump() && key.atSource.requestSize()) {
-                    dumped.add(key);
+                if (key.atSource.type().equals(STRING)) {
+                    key.atSource.requestString(key.atTarget.memoryUsage());
+                    key.atTarget.requestString(key.atTarget.memoryUsage());
+                } else if (key.atTarget.mayDump() && key.atSource.requestMemoryUsage(/* isExact= */ true)) {
+                    toDump.add(key);
                 }
             }
         }
         QuickReader.execute(fromSource, fromTarget);
 
-        for (Key key : dumped) {
+        for (Key key : toDump) {
             if (key.atSource.isAtMost(MAX_DUMPED_BYTES) && key.atSource.mayDump()) {
                 key.atSource.requestDump();
                 key.atTarget.requestDump();
@@ -126,18 +116,42 @@ final class QuickPass {
         }
         QuickReader.execute(fromSource, fromTarget);
 
-        dumpedByType.forEach((type, ofType) -> dumpsOf(type).record(ofType.size(), (int)
+        candidates.forEach((type, ofType) -> skipperOf(type).record(ofType.size(), (int)
                 ofType.stream().filter(Key::isEqual).count()));
     }
 
-    private BatchSkipper dumpsOf(String type) {
-        return dumpsByType.computeIfAbsent(type, unused -> new BatchSkipper());
+    /** Selects the keys whose values are worth reading, within the budget of reply bytes. */
+    private Map<String, List<Key>> smallKeysByType(List<Key> keys) {
+        Map<String, List<Key>> selected = new HashMap<>();
+        Map<String, Boolean> isSkipped = new HashMap<>();
+        long bytesLeft = Math.min(source.bytesPerRound(), target.bytesPerRound());
+        for (Key key : keys) {
+            String type = key.atSource.type();
+            if (bytesLeft > 0
+                    && key.atTarget.isAtMost(type.equals(STRING) ? MAX_STRING_BYTES : MAX_DUMPED_BYTES)
+                    && !isFirstOf(type)
+                    && !isSkipped.computeIfAbsent(
+                            type, unused -> skipperOf(type).skipNextBatch())) {
+                bytesLeft -= key.atTarget.memoryUsage();
+                selected.computeIfAbsent(type, unused -> new ArrayList<>()).add(key);
+            }
+        }
+        return selected;
+    }
+
+    /** One key of each type is read in full, so that a missing permission shows at once, and not while a cut-over pauses writes. */
+    private boolean isFirstOf(String type) {
+        return !seenTypes.contains(type) && seenTypes.add(type);
+    }
+
+    private BatchSkipper skipperOf(String type) {
+        return skippersByType.computeIfAbsent(type, unused -> new BatchSkipper());
     }
 
     /** Returns no keys if one EXISTS shows that the source has them all, and else all of them. */
     List<byte[]> notProvenToExist(List<byte[]> names) throws InterruptedException {
         // A cluster refuses a command with keys of several slots.
-        if (names.isEmpty() || source.isCluster() || existenceChecks.skipsBatch()) {
+        if (names.isEmpty() || source.isCluster() || existenceChecks.skipNextBatch()) {
             return names;
         }
         boolean allExist;

@@ -22,6 +22,9 @@ final class QuickReader implements AutoCloseable {
     /** Copying a value is cheaper than hashing it, but the copies of a batch must fit into a small heap. */
     private static final int MAX_UNHASHED_BYTES = 256;
 
+    /** A value with more hash table entries or list nodes is too large to be dumped anyway. */
+    private static final long EXACT_SAMPLES = 64;
+
     private static final ReplyHandler IGNORE_REPLY = ReplyHandler.ofInteger(reply -> {});
 
     private final Side side;
@@ -29,39 +32,50 @@ final class QuickReader implements AutoCloseable {
     private final HashKey hashKey;
     private final Map<NodeAddress, Server> servers = new HashMap<>();
 
-    /** The readings of a server's clock before and after some PTTL commands. */
-    private record Interval(ServerTime start, ServerTime end) {}
-
+    /** One server, and the commands that the next {@link #execute} sends to it. */
     private static final class Server {
         final ReadConnection connection;
         final CommandPermissions permissions;
-        /** The commands that the next {@link #execute} sends. */
         List<ReadCommand> queued = new ArrayList<>();
-
-        private @Nullable Interval interval;
+        TtlReads queuedTtls = new TtlReads();
 
         Server(ReadConnection connection, CommandPermissions permissions) {
             this.connection = connection;
             this.permissions = permissions;
         }
 
-        /** The interval in which the server runs the queued commands. */
-        Interval requestInterval() {
-            if (interval == null) {
-                interval = new Interval(new ServerTime(), new ServerTime());
-            }
-            return interval;
+        boolean probe(ReadCommand command) throws InterruptedException {
+            return permissions.probe(connection, command);
         }
 
-        Pipeline takeQueued() {
-            if (interval != null) {
-                queued.add(0, interval.start.command);
-                queued.add(interval.end.command);
-                interval = null;
-            }
-            Pipeline pipeline = new Pipeline(connection, queued);
+        void drainTo(List<Pipeline> pipelines) {
+            pipelines.add(new Pipeline(connection, queued));
+            pipelines.add(new Pipeline(connection, queuedTtls.withClockReads()));
             queued = new ArrayList<>();
-            return pipeline;
+            queuedTtls = new TtlReads();
+        }
+    }
+
+    /** PTTL commands between two readings of the server's clock. They are sent apart from the values, which would widen that interval. */
+    private static final class TtlReads {
+        final List<ReadCommand> commands = new ArrayList<>();
+        private final ServerTime before = new ServerTime();
+        private final ServerTime after = new ServerTime();
+
+        List<ReadCommand> withClockReads() {
+            if (!commands.isEmpty()) {
+                commands.add(0, before.command);
+                commands.add(after.command);
+            }
+            return commands;
+        }
+
+        /** Null if the server has refused TIME. */
+        @Nullable
+        Expiry toExpiry(long ttlMillis) {
+            return before.millis() == 0 || after.millis() == 0
+                    ? null
+                    : Expiry.fromTtl(ttlMillis, before.millis(), after.millis());
         }
     }
 
@@ -94,7 +108,7 @@ final class QuickReader implements AutoCloseable {
         long[] existing = {0};
         ReadCommand exists = ReadCommand.of(ReplyHandler.ofInteger(count -> existing[0] = count), args.toArray());
         // The probe has all keys too, because a proxy may refuse keys of several slots.
-        if (server.permissions.allows(server.connection, exists)) {
+        if (server.probe(exists)) {
             server.queued.add(exists);
             execute(this);
         }
@@ -105,9 +119,7 @@ final class QuickReader implements AutoCloseable {
     static void execute(QuickReader... readers) throws InterruptedException {
         List<Pipeline> pipelines = new ArrayList<>();
         for (QuickReader reader : readers) {
-            for (Server server : reader.servers.values()) {
-                pipelines.add(server.takeQueued());
-            }
+            reader.servers.values().forEach(server -> server.drainTo(pipelines));
         }
         Pipeline.runAll(pipelines);
         for (Pipeline pipeline : pipelines) {
@@ -118,8 +130,14 @@ final class QuickReader implements AutoCloseable {
         }
     }
 
+    /** Makes the topology watcher check the servers whose connections have failed. */
     @Override
     public void close() {
+        servers.forEach((address, server) -> {
+            if (!server.connection.isOpen()) {
+                side.suspect(address, "it could not be read");
+            }
+        });
         side.onReadFinished();
     }
 
@@ -131,15 +149,15 @@ final class QuickReader implements AutoCloseable {
         private final Server server;
 
         private String type = KeyState.NONE;
-        /** The memory usage in bytes; 0 if it is unknown, or the key does not exist. */
-        private long size;
+        /** In bytes; 0 if it is unknown, or the key does not exist. */
+        private long memoryUsage;
 
         /** The reply to PEXPIRETIME or PTTL. An error reply leaves it unchanged. */
         private long expiryReply = NO_SUCH_KEY;
         /** Null unless PTTL was used. */
-        private @Nullable Interval ttlInterval;
+        private @Nullable TtlReads ttlReads;
         /** The whole string or dump, or its hash if it is long; null if it is unknown. */
-        private byte @Nullable [] value;
+        private byte @Nullable [] fingerprint;
 
         private Read(byte[] key, Server server) {
             this.key = key;
@@ -150,11 +168,17 @@ final class QuickReader implements AutoCloseable {
             server.queued.add(ReadCommand.of((text, depth, index) -> type = ReadConnection.text(text), "TYPE", key));
         }
 
-        /** Returns false if the server does not allow it. */
-        boolean requestSize() throws InterruptedException {
-            ReadCommand usage = ReadCommand.of(ReplyHandler.ofInteger(bytes -> size = bytes), "MEMORY", "USAGE", key);
-            boolean isAllowed =
-                    server.permissions.isKnownToAllow("memory") || server.permissions.allows(server.connection, usage);
+        /**
+         * Returns false if the server does not allow it.
+         *
+         * @param isExact whether to count every element of a small collection, and not only the server's default sample
+         */
+        boolean requestMemoryUsage(boolean isExact) throws InterruptedException {
+            ReplyHandler handler = ReplyHandler.ofInteger(bytes -> memoryUsage = bytes);
+            ReadCommand usage = isExact
+                    ? ReadCommand.of(handler, "MEMORY", "USAGE", key, "SAMPLES", EXACT_SAMPLES)
+                    : ReadCommand.of(handler, "MEMORY", "USAGE", key);
+            boolean isAllowed = server.probe(usage);
             if (isAllowed) {
                 server.queued.add(usage);
             }
@@ -166,7 +190,7 @@ final class QuickReader implements AutoCloseable {
             ReplyHandler handler = (bytes, depth, index) -> {
                 // GETRANGE also returns an empty string for a missing key.
                 if (bytes != null && bytes.hasRemaining() && bytes.remaining() < maxBytes) {
-                    setValue(bytes);
+                    setFingerprint(bytes);
                 }
             };
             server.queued.add(
@@ -176,40 +200,42 @@ final class QuickReader implements AutoCloseable {
 
         /** May send DUMP to find out, so call it only for a small value. */
         boolean mayDump() throws InterruptedException {
-            return server.permissions.isKnownToAllow("dump")
-                    || server.permissions.allows(server.connection, ReadCommand.of(IGNORE_REPLY, "DUMP", key));
+            return server.probe(ReadCommand.of(IGNORE_REPLY, "DUMP", key));
         }
 
         void requestDump() {
             ReplyHandler handler = (bytes, depth, index) -> {
                 ByteBuffer body = OpaqueContentReader.withoutFooter(bytes);
                 if (body != null) {
-                    setValue(body);
+                    setFingerprint(body);
                 }
             };
-            server.queued.add(ReadCommand.of(handler, "DUMP", key).expecting(size));
+            server.queued.add(ReadCommand.of(handler, "DUMP", key).expecting(memoryUsage));
             requestExpiry();
         }
 
-        private void setValue(ByteBuffer bytes) {
+        private void setFingerprint(ByteBuffer bytes) {
             if (bytes.remaining() <= MAX_UNHASHED_BYTES) {
-                value = ReadConnection.copy(bytes);
+                fingerprint = ReadConnection.copy(bytes);
                 return;
             }
             SipHash hash = hashKey.newHasher();
             hash.add(bytes);
             hash.finish();
-            value = ByteBuffer.allocate(2 * Long.BYTES)
+            fingerprint = ByteBuffer.allocate(2 * Long.BYTES)
                     .putLong(hash.high())
                     .putLong(hash.low())
                     .array();
         }
 
         private void requestExpiry() {
-            boolean isAbsolute = server.connection.traits().absoluteExpiry();
-            ttlInterval = isAbsolute ? null : server.requestInterval();
-            server.queued.add(ReadCommand.of(
-                    ReplyHandler.ofInteger(millis -> expiryReply = millis), isAbsolute ? "PEXPIRETIME" : "PTTL", key));
+            ReplyHandler handler = ReplyHandler.ofInteger(millis -> expiryReply = millis);
+            if (server.connection.traits().absoluteExpiry()) {
+                server.queued.add(ReadCommand.of(handler, "PEXPIRETIME", key));
+            } else {
+                ttlReads = server.queuedTtls;
+                ttlReads.commands.add(ReadCommand.of(handler, "PTTL", key));
+            }
         }
 
         /** Null if it is unknown. */
@@ -217,32 +243,27 @@ final class QuickReader implements AutoCloseable {
             if (expiryReply == NO_SUCH_KEY) {
                 return null;
             }
-            if (ttlInterval == null) {
-                return Expiry.at(expiryReply);
-            }
-            long startMillis = ttlInterval.start.millis();
-            long endMillis = ttlInterval.end.millis();
-            return startMillis == 0 || endMillis == 0 ? null : Expiry.fromTtl(expiryReply, startMillis, endMillis);
+            return ttlReads == null ? Expiry.at(expiryReply) : ttlReads.toExpiry(expiryReply);
         }
 
         String type() {
             return type;
         }
 
-        int size() {
-            return Math.toIntExact(size);
+        int memoryUsage() {
+            return Math.toIntExact(memoryUsage);
         }
 
-        /** Whether the size is known, and within this limit. */
+        /** Whether the memory usage is known, and within this limit. */
         boolean isAtMost(int bytes) {
-            return size > 0 && size <= bytes;
+            return memoryUsage > 0 && memoryUsage <= bytes;
         }
 
         boolean provesEqualTo(Read other) {
             Expiry expiry = expiry();
             Expiry otherExpiry = other.expiry();
-            return value != null
-                    && Arrays.equals(value, other.value)
+            return fingerprint != null
+                    && Arrays.equals(fingerprint, other.fingerprint)
                     && expiry != null
                     && otherExpiry != null
                     && expiry.overlaps(otherExpiry);

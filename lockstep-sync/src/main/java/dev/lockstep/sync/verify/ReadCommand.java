@@ -95,8 +95,12 @@ final class ReadCommand {
         return refusal;
     }
 
+    String name() {
+        return args[0].toString();
+    }
+
     /** The command's name in lower case, as ACL rules spell it. */
     String commandName() {
-        return args[0].toString().toLowerCase(Locale.ROOT);
+        return name().toLowerCase(Locale.ROOT);
     }
 }

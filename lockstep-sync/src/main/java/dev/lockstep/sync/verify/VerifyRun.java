@@ -32,6 +32,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -334,8 +335,8 @@ final class VerifyRun implements AutoCloseable {
         BatchExecutor.Work addSuspects = names -> addSuspects(pair, names, rechecker, deferred);
         KeyScan ofSource = new KeyScan(
                 source, pair.source(), settings.filter(), settings.slots(), settings.settleTimeout(), rate, threads);
-        Future<BitSet> comparing = inBackground(
-                () -> scan(ofSource, names -> names, quickPass::notProvenEqual, sides::unequal, addSuspects));
+        Checks equality = new Checks(names -> names, quickPass::notProvenEqual, sides::unequal);
+        Future<BitSet> comparing = inBackground(() -> scan(ofSource, equality, addSuspects));
         warnOfMissedSlots(
                 source, await(recheckTask, comparing, progress(Phase.COMPARE, pair, totals.source(), rechecker)));
         comparedKeys += keysInPhase.getAndSet(0);
@@ -345,8 +346,8 @@ final class VerifyRun implements AutoCloseable {
             KeyFilter filter = settings.map().renamesKeys() ? KeyFilter.ALL : settings.filter();
             KeyScan ofTarget = new KeyScan(
                     target, pair.target(), filter, settings.slotsAtTarget(), settings.settleTimeout(), rate, threads);
-            Future<BitSet> searching = inBackground(() -> scan(
-                    ofTarget, settings::sourceNames, quickPass::notProvenToExist, sides::missingAtSource, addSuspects));
+            Checks existence = new Checks(settings::sourceNames, quickPass::notProvenToExist, sides::missingAtSource);
+            Future<BitSet> searching = inBackground(() -> scan(ofTarget, existence, addSuspects));
             warnOfMissedSlots(
                     target, await(recheckTask, searching, progress(Phase.EXTRA, pair, totals.target(), rechecker)));
         }
@@ -356,30 +357,45 @@ final class VerifyRun implements AutoCloseable {
         await(recheckTask, recheckTask, progress(Phase.SETTLE, pair, 0, rechecker));
     }
 
-    /** Maps a batch of keys to those that need the next step. */
-    private interface Step {
-        List<byte[]> apply(List<byte[]> keys) throws InterruptedException;
+    /**
+     * The steps through which the keys of a scan go. Each returns the keys that need the next one.
+     *
+     * @param toSourceNames drops the keys that are not compared
+     */
+    private record Checks(UnaryOperator<List<byte[]>> toSourceNames, Check quick, Check full) {}
+
+    private interface Check {
+        List<byte[]> failing(List<byte[]> names) throws InterruptedException;
     }
 
-    /** Checks the keys of a scan in two stages. Each has its own threads, so that their round trips overlap. */
-    private BitSet scan(
-            KeyScan scan, Step toSourceNames, Step quickCheck, Step fullCheck, BatchExecutor.Work addSuspects)
-            throws InterruptedException {
+    /**
+     * Checks the keys of a scan. The full checks have their own threads, so that their round trips overlap those of the quick checks.
+     *
+     * @param addSuspects is called at least once for each batch
+     * @return the slots in which keys may have been missed
+     */
+    private BitSet scan(KeyScan scan, Checks checks, BatchExecutor.Work addSuspects) throws InterruptedException {
         BatchExecutor fullChecks =
                 new BatchExecutor(threads, roundTripTime(), source.shards().size());
-        BitSet missedSlots = scan.run(roundTripTime(), batch -> {
-            List<byte[]> names = toSourceNames.apply(batch);
-            List<byte[]> unproven = quickCheck.apply(names);
-            keysInPhase.addAndGet(names.size() - unproven.size());
-            if (unproven.isEmpty()) {
-                addSuspects.process(unproven); // it may want to end the scan
-                return;
-            }
-            fullChecks.submit(unproven, keys -> {
-                addSuspects.process(fullCheck.apply(keys));
-                keysInPhase.addAndGet(keys.size());
+        BitSet missedSlots = new BitSet();
+        try {
+            missedSlots = scan.run(roundTripTime(), batch -> {
+                List<byte[]> names = checks.toSourceNames.apply(batch);
+                List<byte[]> unproven = checks.quick.failing(names);
+                keysInPhase.addAndGet(names.size() - unproven.size());
+                if (unproven.isEmpty()) {
+                    fullChecks.throwIfFailed();
+                    addSuspects.process(List.of());
+                } else {
+                    fullChecks.submit(unproven, keys -> {
+                        addSuspects.process(checks.full.failing(keys));
+                        keysInPhase.addAndGet(keys.size());
+                    });
+                }
             });
-        });
+        } catch (RuntimeException e) {
+            fullChecks.fail(e); // thrown below, once no check is running
+        }
         fullChecks.await();
         return missedSlots;
     }

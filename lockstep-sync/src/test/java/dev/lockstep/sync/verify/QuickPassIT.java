@@ -1,11 +1,13 @@
 package dev.lockstep.sync.verify;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.Releases;
+import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.server.CommandStats;
 import dev.lockstep.sync.verify.Difference.Finding;
 import dev.lockstep.sync.verify.Difference.Kind;
@@ -78,10 +80,10 @@ class QuickPassIT {
 
     @ParameterizedTest
     @CsvSource({
-        "'', 0, 0, 0",
+        "'', 0, 0, 2",
         "-dump -exists, 1, 1, 2000",
         "-dump, 1, 1, 2000",
-        "-exists, 1, 0, 0",
+        "-exists, 1, 0, 2",
     })
     void aServerRefusesAtMostOneCommand(String rules, int maxAtSource, int maxAtTarget, int hashesReadInFull)
             throws InterruptedException {
@@ -113,6 +115,15 @@ class QuickPassIT {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             fill(List.of(source, target), 0, 100, i -> new Object[] {i % 2 == 0 ? "SET" : "RPUSH", "key:" + i, large});
+            for (LocalDeployment side : List.of(source, target)) {
+                // The default sample of MEMORY USAGE sometimes misses the one large field.
+                side.primary()
+                        .command(
+                                "EVAL",
+                                "for i = 1, 100 do redis.call('HSET', 'hash:' .. i, 1, 1, 2, 2, 3, 3, 4, 4, 5, 5, 6, 6, 7, 7, 'large' .. i, ARGV[1]) end",
+                                "0",
+                                large);
+            }
             // Each of these is large on one side only.
             source.primary().command("RPUSH", "grown", large);
             target.primary().command("RPUSH", "grown", "v");
@@ -145,7 +156,22 @@ class QuickPassIT {
             assertThat(verify(source, target, "").verdict()).isEqualTo(Verdict.EQUAL);
 
             assertThat(calls(source, "dump")).isBetween(1L, keys / 4 / 3L);
-            assertThat(calls(target, "type")).as("keys read in full").isEqualTo(keys / 4);
+            assertThat(calls(target, "type")).as("keys read in full").isLessThan(keys / 3);
+        }
+    }
+
+    @Test
+    void aMissingPermissionEndsTheScanEarly() {
+        int keys = 40_000;
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            fill(List.of(source, target), 0, keys, i -> new Object[] {"HSET", "hash:" + i, "field", i});
+
+            assertThatThrownBy(prepare(source, target, "-hgetall").rate(1_000)::run)
+                    .isInstanceOf(SyncException.class)
+                    .hasMessageContaining("grant the user +hgetall");
+
+            assertThat(calls(source, "dump")).isLessThan(keys / 2);
         }
     }
 
@@ -166,9 +192,13 @@ class QuickPassIT {
         }
     }
 
-    /** Resets the servers' statistics, and compares as a user who may do everything except what these ACL rules remove. */
     private static VerifyResult verify(LocalDeployment source, LocalDeployment target, String rules)
             throws InterruptedException {
+        return prepare(source, target, rules).run();
+    }
+
+    /** Resets the servers' statistics, and sets up a user who may do everything except what these ACL rules remove. */
+    private static Verify prepare(LocalDeployment source, LocalDeployment target, String rules) {
         for (LocalDeployment side : List.of(source, target)) {
             for (LocalServer server : side.primaries()) {
                 server.command(("ACL SETUSER reader reset on >password ~* +@all " + rules).split(" "));
@@ -177,8 +207,7 @@ class QuickPassIT {
         }
         return Verify.between(asReader(source), asReader(target))
                 .patience(Duration.ofSeconds(1))
-                .named(KEYS)
-                .run();
+                .named(KEYS);
     }
 
     private static Deployment asReader(LocalDeployment side) {
