@@ -15,7 +15,7 @@ final class BatchExecutor {
         void process(List<byte[]> keys) throws InterruptedException;
     }
 
-    /** How many keys are read together. */
+    /** How many keys are read in full together. */
     static final int BATCH_KEYS = 512;
 
     private final ExecutorService threads;
@@ -36,11 +36,11 @@ final class BatchExecutor {
         this.permits = new Semaphore(maxConcurrent);
     }
 
-    static List<List<byte[]>> split(List<byte[]> keys) {
+    static List<List<byte[]>> split(List<byte[]> keys, int batchKeys) {
         List<List<byte[]>> batches = new ArrayList<>();
         // A SCAN returns a few more names than it was asked for, which are not worth a batch of their own.
         for (int from = 0, to; from < keys.size(); from = to) {
-            to = keys.size() - from < BATCH_KEYS + BATCH_KEYS / 8 ? keys.size() : from + BATCH_KEYS;
+            to = keys.size() - from < batchKeys + batchKeys / 8 ? keys.size() : from + batchKeys;
             batches.add(keys.subList(from, to));
         }
         return batches;

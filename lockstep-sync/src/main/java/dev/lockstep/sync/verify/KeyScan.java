@@ -120,7 +120,7 @@ final class KeyScan {
             List<byte[]> page = keys.stream()
                     .filter(key -> filter.selectsUserKey(key) && (all || slots.get(KeySlot.of(key))))
                     .toList();
-            for (List<byte[]> batch : BatchExecutor.split(page)) {
+            for (List<byte[]> batch : BatchExecutor.split(page, QuickPass.BATCH_KEYS)) {
                 rate.acquire(batch.size());
                 batches.submit(batch, work);
             }

@@ -28,6 +28,9 @@ final class QuickPass {
      * The sizes keep a large value from being dumped or read twice. A dump includes the type and the expiry times of hash
      * fields. Strings are not dumped, because the server would compress them. */
 
+    /** More than for a full read, since a key needs less memory here. That halves the system calls and thread wake-ups. */
+    static final int BATCH_KEYS = 2 * BatchExecutor.BATCH_KEYS;
+
     private static final String STRING = "string";
     private static final int MAX_STRING_BYTES = StringContentReader.FIRST_BYTES;
 

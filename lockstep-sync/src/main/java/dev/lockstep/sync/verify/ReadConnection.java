@@ -290,10 +290,11 @@ final class ReadConnection implements AutoCloseable {
         /** Returns whether all are answered now. */
         private boolean read(ByteBuf in, StreamedReply reply) {
             for (; answered < commands.size(); answered++) {
-                if (!reply.read(in, commands.get(answered))) {
+                ReadCommand command = commands.get(answered);
+                if (!reply.read(in, command)) {
                     return false;
                 }
-                String refusal = commands.get(answered).refusal();
+                String refusal = command.refusal();
                 if (refusal != null && ErrorCode.of(refusal) == ErrorCode.NOAUTH) {
                     throw new IllegalStateException("its login has expired");
                 }

@@ -48,7 +48,8 @@ final class ShardScan {
                     cursor = "0";
                 }
                 Page page = new Page();
-                int count = node.roundTripTime().scaleBatchSize(BatchExecutor.BATCH_KEYS);
+                int count =
+                        Math.max(QuickPass.BATCH_KEYS, node.roundTripTime().scaleBatchSize(BatchExecutor.BATCH_KEYS));
                 ReadCommand scan = match == null
                         ? ReadCommand.of(page, "SCAN", cursor, "COUNT", count)
                         : ReadCommand.of(page, "SCAN", cursor, "MATCH", match, "COUNT", count);

@@ -165,7 +165,7 @@ final class VerifyRun implements AutoCloseable {
                 new BatchExecutor(threads, roundTripTime(), source.shards().size());
         for (Map.Entry<Integer, List<byte[]>> database : names.entrySet()) {
             PairedReader sides = readerFor(pair(database.getKey()));
-            for (List<byte[]> keyBatch : BatchExecutor.split(database.getValue())) {
+            for (List<byte[]> keyBatch : BatchExecutor.split(database.getValue(), BatchExecutor.BATCH_KEYS)) {
                 batches.submit(keyBatch, batch -> {
                     List<Both<KeyState>> states = sides.readStates(batch);
                     for (int i = 0; i < batch.size(); i++) {
@@ -371,7 +371,7 @@ final class VerifyRun implements AutoCloseable {
     /**
      * Checks the keys of a scan. The full checks have their own threads, so that their round trips overlap those of the quick checks.
      *
-     * @param addSuspects is called at least once for each batch
+     * @param addSuspects is also called for a batch without suspects, so that it can end the scan
      * @return the slots in which keys may have been missed
      */
     private BitSet scan(KeyScan scan, Checks checks, BatchExecutor.Work addSuspects) throws InterruptedException {
@@ -383,11 +383,10 @@ final class VerifyRun implements AutoCloseable {
                 List<byte[]> names = checks.toSourceNames.apply(batch);
                 List<byte[]> unproven = checks.quick.failing(names);
                 keysInPhase.addAndGet(names.size() - unproven.size());
-                if (unproven.isEmpty()) {
-                    fullChecks.throwIfFailed();
-                    addSuspects.process(List.of());
-                } else {
-                    fullChecks.submit(unproven, keys -> {
+                fullChecks.throwIfFailed();
+                addSuspects.process(List.of());
+                for (List<byte[]> part : BatchExecutor.split(unproven, BatchExecutor.BATCH_KEYS)) {
+                    fullChecks.submit(part, keys -> {
                         addSuspects.process(checks.full.failing(keys));
                         keysInPhase.addAndGet(keys.size());
                     });

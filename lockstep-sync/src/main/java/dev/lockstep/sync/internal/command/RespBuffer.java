@@ -15,6 +15,8 @@ public final class RespBuffer {
     /** A type byte, 19 digits and CRLF. */
     private static final int MAX_HEADER_BYTES = 22;
 
+    private static final int CRLF_BYTES = 2;
+
     private byte[] data;
     private int length;
 
@@ -33,15 +35,14 @@ public final class RespBuffer {
     /** As {@link Resp#writeHeader}, for a number that is not negative. */
     public void writeHeader(char typeByte, long number) {
         ensureWritable(MAX_HEADER_BYTES);
-        data[length++] = (byte) typeByte;
-        writeDecimal(number);
-        writeCrlf();
+        length = putHeader(length, typeByte, number);
     }
 
     public void writeBulk(byte[] value, int from, int size) {
-        writeHeader('$', size);
-        writeBytes(value, from, size);
-        writeCrlf();
+        ensureWritable(MAX_HEADER_BYTES + size + CRLF_BYTES);
+        int start = putHeader(length, '$', size);
+        System.arraycopy(value, from, data, start, size);
+        length = putCrlf(start + size);
     }
 
     /** Writes one bulk string consisting of a prefix and a non-negative number. */
@@ -49,8 +50,7 @@ public final class RespBuffer {
         writeHeader('$', prefix.length + (long) Resp.digitCount(number));
         writeBytes(prefix);
         ensureWritable(MAX_HEADER_BYTES);
-        writeDecimal(number);
-        writeCrlf();
+        length = putCrlf(putDecimal(length, number));
     }
 
     public void writeBytes(byte[] bytes) {
@@ -81,9 +81,20 @@ public final class RespBuffer {
         return data;
     }
 
-    private void writeDecimal(long number) {
-        length += Resp.digitCount(number);
-        int index = length;
+    // The put methods need room in the array, and return the index after what they have written.
+
+    private int putHeader(int index, char typeByte, long number) {
+        data[index] = (byte) typeByte;
+        if (number < 10) {
+            data[index + 1] = (byte) ('0' + number);
+            return putCrlf(index + 2);
+        }
+        return putCrlf(putDecimal(index + 1, number));
+    }
+
+    private int putDecimal(int start, long number) {
+        int end = start + Resp.digitCount(number);
+        int index = end;
         long large = number;
         for (; large > Integer.MAX_VALUE; large /= 10) {
             data[--index] = (byte) ('0' + large % 10);
@@ -93,12 +104,13 @@ public final class RespBuffer {
             data[--index] = (byte) ('0' + rest % 10);
             rest /= 10;
         } while (rest > 0);
+        return end;
     }
 
-    private void writeCrlf() {
-        ensureWritable(2);
-        data[length++] = '\r';
-        data[length++] = '\n';
+    private int putCrlf(int index) {
+        data[index] = '\r';
+        data[index + 1] = '\n';
+        return index + CRLF_BYTES;
     }
 
     private void ensureWritable(int size) {
