@@ -188,7 +188,7 @@ final class QuickReader implements AutoCloseable {
         /** Requests a string that is shorter than {@code maxBytes}. */
         void requestString(int maxBytes) {
             ReplyHandler handler = (bytes, depth, index) -> {
-                // GETRANGE also returns an empty string for a missing key.
+                // An empty reply may mean a missing key, and a full one may be only the beginning.
                 if (bytes != null && bytes.hasRemaining() && bytes.remaining() < maxBytes) {
                     setFingerprint(bytes);
                 }
