@@ -13,6 +13,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,6 +27,15 @@ final class LoadClaims {
      * claim costs only one extra load, and the Redis user needs no permission for scripts. */
 
     private static final byte[] SUFFIX = "~load".getBytes(StandardCharsets.UTF_8);
+
+    /** Tells a claim from the value of a cache key that happens to end with the suffix. */
+    private static final String HOLDER_PREFIX = "lockstep-load-claim:";
+
+    private static final byte[] HOLDER_PREFIX_BYTES = HOLDER_PREFIX.getBytes(StandardCharsets.US_ASCII);
+
+    /** Earlier releases write no prefix. */
+    private static final Pattern HOLDER_ID = Pattern.compile("(" + HOLDER_PREFIX + ")?[0-9a-f-]{36}/\\d+");
+
     private static final long CLAIM_TTL_MILLIS = 3000;
     private static final long RENEWAL_MILLIS = 1000;
     private static final int MAX_RENEWALS = 60;
@@ -73,7 +83,8 @@ final class LoadClaims {
             this.isValue = isValue;
             this.claimKey = Arrays.copyOf(key, key.length + SUFFIX.length);
             System.arraycopy(SUFFIX, 0, claimKey, key.length, SUFFIX.length);
-            this.holderId = (processId + "/" + claimCounter.incrementAndGet()).getBytes(StandardCharsets.UTF_8);
+            this.holderId =
+                    (HOLDER_PREFIX + processId + "/" + claimCounter.incrementAndGet()).getBytes(StandardCharsets.UTF_8);
         }
 
         /** Null if the value is to be loaded. */
@@ -101,8 +112,25 @@ final class LoadClaims {
                     renewLater(MAX_RENEWALS);
                     completeIfPresent(pipelined == null ? redis.get(key) : pipelined, () -> settled.complete(this));
                 } else {
-                    long nextBackoffMillis = Math.min(MAX_BACKOFF_MILLIS, backoffMillis * 2);
-                    schedule(backoffMillis, () -> completeIfPresent(redis.get(key), () -> attempt(nextBackoffMillis)));
+                    schedule(backoffMillis, () -> completeIfPresent(redis.get(key), () -> retry(backoffMillis)));
+                }
+            });
+        }
+
+        /** After a longer wait, it checks that the lock's key is not another cache entry, which could stay for any time. */
+        private void retry(long lastBackoffMillis) {
+            if (lastBackoffMillis < MAX_BACKOFF_MILLIS) {
+                attempt(Math.min(MAX_BACKOFF_MILLIS, lastBackoffMillis * 2));
+                return;
+            }
+            redis.get(claimKey).whenComplete((holder, failure) -> {
+                if (holder == null
+                        || HOLDER_ID
+                                .matcher(new String(holder, StandardCharsets.ISO_8859_1))
+                                .matches()) {
+                    attempt(MAX_BACKOFF_MILLIS);
+                } else {
+                    settled.complete(this);
                 }
             });
         }
@@ -169,6 +197,12 @@ final class LoadClaims {
         Claim claim = new Claim(key, isValue);
         claim.attempt(INITIAL_BACKOFF_MILLIS);
         return claim.settled;
+    }
+
+    /** Whether these bytes, found at a cache key, are the claim of another key. */
+    static boolean isClaim(byte[] stored) {
+        int length = HOLDER_PREFIX_BYTES.length;
+        return stored.length > length && Arrays.equals(stored, 0, length, HOLDER_PREFIX_BYTES, 0, length);
     }
 
     /** Whether commands on different keys run in order. An endpoint that lacks some of Lockstep's guarantees may be a proxy over shards. */

@@ -87,11 +87,12 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     }
 
     private boolean isOwnFormat(byte[] stored) {
-        return !DatabaseEntries.isValueOrClaim(stored)
+        return !LoadClaims.isClaim(stored)
+                && !DatabaseEntries.isValueOrClaim(stored)
                 && !(DatabaseEntries.mayBeGuardValue(stored) && hasDatabaseCache);
     }
 
-    /** Treats an entry in the format of a database cache (lockstep-readthrough) as a miss. */
+    /** Treats a load claim, or an entry in the format of a database cache (lockstep-readthrough), as a miss. */
     @Override
     protected @Nullable Object deserializeCacheValue(byte[] value) {
         return isOwnFormat(value) ? super.deserializeCacheValue(value) : null;

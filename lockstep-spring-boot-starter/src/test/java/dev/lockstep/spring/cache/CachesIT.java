@@ -18,6 +18,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -293,12 +295,27 @@ class CachesIT {
     @Test
     void aPodThatDiedWhileItLoadedIsNotWaitedForForLong() {
         shop().run(application -> {
-            // What it leaves behind.
-            redis.primary().command("SET", "prices::apple~load", "a pod that is no more", "PX", "3000");
+            // What a pod of an earlier release leaves behind.
+            redis.primary().command("SET", "prices::apple~load", UUID.randomUUID() + "/1", "PX", "3000");
             long began = System.nanoTime();
             assertThat(application.getBean(Products.class).priceOnce("apple")).isEqualTo("1.00");
             assertThat(Duration.ofNanos(System.nanoTime() - began))
                     .isBetween(Duration.ofSeconds(2), Duration.ofSeconds(30));
+        });
+    }
+
+    @Test
+    @Timeout(60)
+    void aKeyMayEndLikeTheClaimOfAnother() {
+        shop().run(application -> {
+            Cache prices = application.getBean(CacheManager.class).getCache("prices");
+
+            assertThat(prices.get("apple~load", () -> "1.00")).isEqualTo("1.00");
+            assertThat(prices.get("apple", () -> "2.00")).isEqualTo("2.00");
+            assertThat(prices.get("apple~load", String.class)).isEqualTo("1.00");
+
+            assertThat(prices.get("pear", () -> prices.get("pear~load") == null ? "a miss" : "a hit"))
+                    .isEqualTo("a miss");
         });
     }
 
