@@ -50,9 +50,9 @@ class CommandsPerKeyIT {
 
             assertThat(result.keys()).isEqualTo(KEYS);
             assertThat(result.differing()).isZero();
-            // Three for a string and five for a list. The search for extra keys adds one at the source.
-            assertThat(sum(takeCallsPerKey(source))).isEqualTo(5.0);
-            assertThat(sum(takeCallsPerKey(target))).isEqualTo(4.0);
+            // Three for each key, and at the source one more for a list.
+            assertThat(sum(takeCallsPerKey(source))).isEqualTo(3.5);
+            assertThat(sum(takeCallsPerKey(target))).isEqualTo(3.0);
         }
     }
 
