@@ -52,6 +52,7 @@ public final class SnapshotWriter {
     private final RespBuffer msetArgs = new RespBuffer();
 
     private @Nullable SnapshotBatch openBatch;
+    private int openBatchKeys;
     private int selectedDatabase;
     private int flushThresholdBytes;
 
@@ -167,9 +168,13 @@ public final class SnapshotWriter {
         command.writeTo(currentBatch(position).beginCommand(position));
     }
 
+    /** Follows each key or command that is added to the open batch. */
     private void flushIfFull() throws RetryLaterException, InterruptedException {
-        if (openBatch != null && openBatch.sizeBytes() >= flushThresholdBytes) {
-            flush();
+        if (openBatch != null) {
+            int bytes = openBatch.sizeBytes();
+            if (bytes >= flushThresholdBytes || primary.fillsBurst(++openBatchKeys, bytes)) {
+                flush();
+            }
         }
     }
 
@@ -265,6 +270,7 @@ public final class SnapshotWriter {
                     unlinksFirst,
                     msetArgs);
             openBatch = batch;
+            openBatchKeys = 0;
         }
         return batch;
     }

@@ -10,6 +10,8 @@ public final class RateLimiter {
     /** A shorter sleep would overshoot, so the wait is postponed to a later call. */
     private static final long MIN_SLEEP_NANOS = 5 * NANOS_PER_MILLI;
 
+    private static final long BURSTS_PER_SECOND = 10;
+
     private final long perSecond;
     private final LongSupplier nanoClock;
     private long nextFreeNanos;
@@ -30,6 +32,11 @@ public final class RateLimiter {
         if (waitNanos >= MIN_SLEEP_NANOS) {
             Thread.sleep(waitNanos / NANOS_PER_MILLI, (int) (waitNanos % NANOS_PER_MILLI));
         }
+    }
+
+    /** How many permits become available in a tenth of a second, at least one; {@code Long.MAX_VALUE} if there is no limit. */
+    public long permitsPerBurst() {
+        return perSecond == 0 ? Long.MAX_VALUE : Math.max(1, perSecond / BURSTS_PER_SECOND);
     }
 
     /** Takes the permits, and returns the nanoseconds until they are available. */

@@ -175,6 +175,12 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
                 .orElse(cause);
     }
 
+    /** Whether a batch of this size should be sent, so that a rate limit does not cause long pauses and large bursts. */
+    public boolean fillsBurst(int keys, int bytes) {
+        return keys >= throttle.keys().permitsPerBurst()
+                || bytes >= throttle.bytes().permitsPerBurst();
+    }
+
     /** Waits until the rate limit allows this many more keys or commands. */
     public void throttleKeys(int keys) throws InterruptedException {
         throttle.keys().acquire(keys);
