@@ -331,4 +331,15 @@ class NonBlockingWritesIT {
         assertThat(counter(target.primary(), "cmdstat_unlink:calls=")).isLessThan(5_100);
         assertEqual();
     }
+
+    @Test
+    void oneMsetOverwritesAtMost64Keys() throws Exception {
+        eval(source, "for i = 1, 6400 do redis.call('SET', i, i) end");
+        eval(target, "for i = 1, 6400 do redis.call('SADD', i, i) end");
+
+        Copies.inStep(copy().existing(Existing.REPLACE), BOUND).close();
+
+        assertThat(counter(target.primary(), "cmdstat_mset:calls=")).isGreaterThanOrEqualTo(100);
+        assertEqual();
+    }
 }

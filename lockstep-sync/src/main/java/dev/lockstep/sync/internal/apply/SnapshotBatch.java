@@ -27,9 +27,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class SnapshotBatch implements Consumer<Reply> {
 
-    /** With these limits, one MSET blocks the target for less than a millisecond. */
-    private static final int MAX_MSET_PAIRS = 512;
-
+    /** With this limit and that of the {@link SnapshotWriter}, one MSET blocks the target for less than a millisecond. */
     private static final int MAX_MSET_BYTES = 64 << 10;
 
     private static final byte[] MSET = ascii("$4\r\nMSET\r\n");
@@ -151,8 +149,8 @@ final class SnapshotBatch implements Consumer<Reply> {
         }
     }
 
-    /** Adds a string to the MSET of its slot. */
-    void addString(long position, int slot, RdbString key, RdbString value, boolean unlinksFirst) {
+    /** Adds a string to the MSET of its slot, which ends after {@code maxPairs} keys. */
+    void addString(long position, int slot, RdbString key, RdbString value, boolean unlinksFirst, int maxPairs) {
         if (slot != msetSlot) {
             finishMset();
         }
@@ -166,7 +164,7 @@ final class SnapshotBatch implements Consumer<Reply> {
         }
         msetArgs.writeBulk(key.data(), key.from(), key.length());
         msetArgs.writeBulk(value.data(), value.from(), value.length());
-        if (++msetPairs == MAX_MSET_PAIRS || msetArgs.length() >= MAX_MSET_BYTES) {
+        if (++msetPairs == maxPairs || msetArgs.length() >= MAX_MSET_BYTES) {
             finishMset();
         }
     }

@@ -115,6 +115,7 @@ public final class SnapshotCopier {
 
     private boolean wroteProvisionalFieldTimes;
     private IntFunction<Lock> largeValueLocks = slot -> new ReentrantLock();
+    private boolean mayOverwrite = true;
     private boolean unlinksFirst;
     private ValueProgress valueProgress = ValueProgress.NONE;
     private LongConsumer readObserver = position -> {};
@@ -168,6 +169,11 @@ public final class SnapshotCopier {
     /** Call it if the target may hold keys of the snapshot, so that their old values are freed in the background. */
     public void expectExistingKeys() throws RetryLaterException, InterruptedException {
         unlinksFirst = largeValues.optionalCommands().unlinksBeforeOverwrite();
+    }
+
+    /** Call it if the target holds no key of the snapshot, so that one command may write more keys. */
+    public void expectEmptyTarget() {
+        mayOverwrite = false;
     }
 
     public void setAdmission(WriteAdmission newAdmission) {
@@ -369,7 +375,7 @@ public final class SnapshotCopier {
         SnapshotWriter writer = lastWriter;
         if (writer == null || writer.primary() != primary) {
             writer = writers.computeIfAbsent(
-                    primary, node -> new SnapshotWriter(node, false, unlinksFirst, valueProgress));
+                    primary, node -> new SnapshotWriter(node, false, mayOverwrite, unlinksFirst, valueProgress));
             lastWriter = writer;
         }
         return writer;

@@ -33,6 +33,10 @@ public final class SnapshotWriter {
     private static final int MAX_BATCH_BYTES = 256 << 10;
     private static final int CHUNK_BYTES = 256 << 10;
     public static final int MAX_MSET_VALUE_BYTES = 16 << 10;
+    private static final int MAX_MSET_PAIRS = 512;
+
+    /** The target frees the old values within the MSET, and they may be collections. */
+    private static final int MAX_OVERWRITING_MSET_PAIRS = 64;
 
     private static final byte[] RESTORE = ascii("RESTORE");
     private static final byte[] REPLACE = ascii("REPLACE");
@@ -45,6 +49,7 @@ public final class SnapshotWriter {
     private final TargetNode primary;
     private final boolean ignoresMissingKeys;
     private final boolean unlinksFirst;
+    private final int maxMsetPairs;
     private final UnlinkBudget unlinkBudget = new UnlinkBudget();
     private final ValueProgress progress;
     private final ArrayDeque<SnapshotBatch> inFlight = new ArrayDeque<>();
@@ -58,11 +63,20 @@ public final class SnapshotWriter {
 
     /** @param ignoresMissingKeys whether errors caused by a missing key are ignored */
     public SnapshotWriter(TargetNode primary, boolean ignoresMissingKeys) {
-        this(primary, ignoresMissingKeys, false, ValueProgress.NONE);
+        this(primary, ignoresMissingKeys, /* mayOverwrite= */ true, /* unlinksFirst= */ false, ValueProgress.NONE);
     }
 
-    /** @param unlinksFirst whether a key's old value may be unlinked in one transaction with the write of the new one */
-    SnapshotWriter(TargetNode primary, boolean ignoresMissingKeys, boolean unlinksFirst, ValueProgress progress) {
+    /**
+     * @param mayOverwrite whether the target may have the keys already
+     * @param unlinksFirst whether a key's old value may be unlinked in one transaction with the write of the new one
+     */
+    SnapshotWriter(
+            TargetNode primary,
+            boolean ignoresMissingKeys,
+            boolean mayOverwrite,
+            boolean unlinksFirst,
+            ValueProgress progress) {
+        this.maxMsetPairs = mayOverwrite ? MAX_OVERWRITING_MSET_PAIRS : MAX_MSET_PAIRS;
         this.unlinksFirst = unlinksFirst;
         this.progress = progress;
         this.ignoresMissingKeys = ignoresMissingKeys;
@@ -87,7 +101,8 @@ public final class SnapshotWriter {
         // larger RESTORE is written directly to the network buffer.
         RdbString plain = expireAtMillis < 0 ? value.decodeString(MAX_MSET_VALUE_BYTES) : null;
         if (plain != null) {
-            currentBatch(value.startPosition()).addString(value.startPosition(), slot, key, plain, shouldUnlink(value));
+            currentBatch(value.startPosition())
+                    .addString(value.startPosition(), slot, key, plain, shouldUnlink(value), maxMsetPairs);
         } else if (value.isInMemory() && value.payloadLength() < RespBuffer.DIRECT_WRITE_BYTES) {
             SnapshotBatch batch = currentBatch(value.startPosition());
             batch.beginOverwrite(value.startPosition(), key, shouldUnlink(value));

@@ -128,7 +128,9 @@ final class ShardFullCopy implements AutoCloseable {
         boolean isTargetEmpty =
                 (preexisting != null && preexisting.isComplete()) ? preexisting.isEmpty() : sweep.isKnownEmpty();
         copier.setLargeValueLocks(context::largeValueLock);
-        if (!isTargetEmpty) {
+        if (isTargetEmpty) {
+            copier.expectEmptyTarget();
+        } else {
             copier.expectExistingKeys();
         }
         // List the expiring keys only if exactly the shard's current slots are copied. A source that is not a cluster
