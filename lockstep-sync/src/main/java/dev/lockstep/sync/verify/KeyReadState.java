@@ -36,11 +36,11 @@ final class KeyReadState<E extends ElementSink> {
 
     private @Nullable String type;
     /** The reply to PTTL or PEXPIRETIME: -1 for no expiry, -2 for no key. */
-    private long expiryReplyMillis;
+    private long expiryReplyMillis = -1;
 
     private boolean usesRelativeExpiry;
-    private Expiry expires = Expiry.NEVER;
     private long readAtMillis;
+    private long readUntilMillis;
 
     private boolean sizeRequested;
     /** The number of elements, from LLEN or its equivalent. */
@@ -90,18 +90,11 @@ final class KeyReadState<E extends ElementSink> {
      * @param budget how much of the value may be requested in one round trip
      */
     List<ReadCommand> nextCommands(ServerTraits traits, ReadBudget budget) {
-        // Step 1: type and expiry.
+        // Step 1: the type. A TTL is read here too, between two readings of the server's clock.
         if (type == null) {
             usesRelativeExpiry = !traits.absoluteExpiry();
             ReadCommand ofType = ReadCommand.of((text, depth, index) -> type = ReadConnection.text(text), "TYPE", key);
-            return withValue
-                    ? List.of(
-                            ofType,
-                            ReadCommand.of(
-                                    ReplyHandler.ofInteger(reply -> expiryReplyMillis = reply),
-                                    usesRelativeExpiry ? "PTTL" : "PEXPIRETIME",
-                                    key))
-                    : List.of(ofType);
+            return withValue && usesRelativeExpiry ? List.of(ofType, expiryCommand("PTTL")) : List.of(ofType);
         }
         if (!withValue || isAbsent() || isTooLarge) {
             return List.of();
@@ -114,14 +107,18 @@ final class KeyReadState<E extends ElementSink> {
             }
         }
         // Step 3: the value, page by page.
+        List<ReadCommand> commands = new ArrayList<>(2);
         if (content == null) {
             content = newContentReader(type, traits, elements);
-            if (isTooLarge) {
-                return List.of();
+            // Directly before the first page, so that no write comes between the expiry and a small value.
+            if (!usesRelativeExpiry) {
+                commands.add(expiryCommand("PEXPIRETIME"));
             }
         }
-        List<ReadCommand> commands = content.nextCommands(budget);
-        if (!commands.isEmpty()) {
+        if (!isTooLarge) {
+            commands.addAll(content.nextCommands(budget));
+        }
+        if (!commands.isEmpty() || isTooLarge) {
             return commands;
         }
         // A hash whose fields have all expired exists until the server deletes it, which a paused server cannot.
@@ -140,6 +137,10 @@ final class KeyReadState<E extends ElementSink> {
             return readNextPartition(traits, budget);
         }
         return List.of();
+    }
+
+    private ReadCommand expiryCommand(String name) {
+        return ReadCommand.of(ReplyHandler.ofInteger(reply -> expiryReplyMillis = reply), name, key);
     }
 
     private List<ReadCommand> readNextPartition(ServerTraits traits, ReadBudget budget) {
@@ -182,12 +183,10 @@ final class KeyReadState<E extends ElementSink> {
         return withValue && type == null;
     }
 
-    /** Computes the expiry time, from the server's clock just before and just after the expiry was queried. */
+    /** Sets the server's clock just before and just after the type and any TTL were queried. */
     void setServerTime(long beforeMillis, long afterMillis) {
         readAtMillis = beforeMillis;
-        expires = usesRelativeExpiry
-                ? Expiry.fromTtl(expiryReplyMillis, beforeMillis, afterMillis)
-                : Expiry.at(expiryReplyMillis);
+        readUntilMillis = afterMillis;
     }
 
     /** Whether the expiry is known only as a TTL, which cannot be compared without the server's time. */
@@ -217,7 +216,12 @@ final class KeyReadState<E extends ElementSink> {
     }
 
     Expiry expiry() {
-        return isAbsent() ? Expiry.NEVER : expires;
+        if (isAbsent()) {
+            return Expiry.NEVER;
+        }
+        return usesRelativeExpiry
+                ? Expiry.fromTtl(expiryReplyMillis, readAtMillis, readUntilMillis)
+                : Expiry.at(expiryReplyMillis);
     }
 
     long readAtMillis() {

@@ -66,12 +66,8 @@ record PairedReader(
         return source.roundTripTime().max(target.roundTripTime());
     }
 
-    /** The keys that the source does not have. */
-    List<byte[]> missingAtSource(List<byte[]> keys) throws InterruptedException {
-        return missingInMerged(source.missing(keys));
-    }
-
-    private List<byte[]> missingInMerged(List<byte[]> keys) throws InterruptedException {
+    /** The keys that none of the merged databases has. */
+    List<byte[]> missingInMerged(List<byte[]> keys) throws InterruptedException {
         List<byte[]> missing = keys;
         for (SideReader other : merged) {
             missing = other.missing(missing);

@@ -151,11 +151,11 @@ final class QuickPass {
         return skippersByType.computeIfAbsent(type, unused -> new BatchSkipper());
     }
 
-    /** Returns no keys if one EXISTS shows that the source has them all, and else all of them. */
-    List<byte[]> notProvenToExist(List<byte[]> names) throws InterruptedException {
+    /** Whether one EXISTS shows that the source has all these keys. */
+    boolean allExistAtSource(List<byte[]> names) throws InterruptedException {
         // A cluster refuses a command with keys of several slots.
         if (names.isEmpty() || source.isCluster() || existenceChecks.skipNextBatch()) {
-            return names;
+            return false;
         }
         boolean allExist;
         try (QuickReader fromSource = new QuickReader(source, databases.source(), hashKey)) {
@@ -164,6 +164,6 @@ final class QuickPass {
             allExist = false;
         }
         existenceChecks.record(1, allExist ? 1 : 0);
-        return allExist ? List.of() : names;
+        return allExist;
     }
 }

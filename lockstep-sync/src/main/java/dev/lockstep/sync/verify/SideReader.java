@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reads and hashes many keys of one database at one side (the source or the target) of a comparison. Thread-safe.
  *
- * <p>Each key has a {@code KeyReadState}, which supplies its next commands (type and expiry, then size, then pages of the value) and
+ * <p>Each key has a {@code KeyReadState}, which supplies its next commands (type, then size, then expiry and pages of the value) and
  * consumes their replies. In each round, this class pipelines those commands to all servers in parallel, up to a budget of reply bytes. It
  * also handles redirects and other error replies (refusals).
  */
@@ -318,7 +318,7 @@ final class SideReader {
             return address + " answers " + refusal;
         }
         String advice = ErrorCode.of(refusal) == ErrorCode.NOPERM
-                ? "; grant the user +" + commandName + " and the permission to read all keys (%R~*)"
+                ? "; grant the user +" + commandName + " and the permission to read all keys (~*)"
                 : "";
         throw new SyncException("The " + side + " cannot be read: " + address + " answers " + commandName + " with "
                 + refusal + advice);

@@ -20,7 +20,7 @@ public record VerifyProgress(
     public enum Phase {
         /** Every key of the source is compared with the target's. */
         COMPARE,
-        /** The target is searched for keys that the source does not have. */
+        /** The target is searched for keys that the source does not have, or did not have during its scan. */
         EXTRA,
         /** Keys that differed are read again until each has a verdict. */
         SETTLE

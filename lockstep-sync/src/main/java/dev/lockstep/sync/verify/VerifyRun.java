@@ -332,10 +332,11 @@ final class VerifyRun implements AutoCloseable {
         SuspectRechecker rechecker = newRechecker(pair, sides, settings.settleTimeout());
         Future<?> recheckTask = inBackground(rechecker);
         QuickPass quickPass = new QuickPass(source, target, pair, settings.map(), hashKey);
+        ExtraKeySearch extraKeys = new ExtraKeySearch(quickPass, sides, totals.source(), hashKey.first());
         BatchExecutor.Work addSuspects = names -> addSuspects(pair, names, rechecker, deferred);
         KeyScan ofSource = new KeyScan(
                 source, pair.source(), settings.filter(), settings.slots(), settings.settleTimeout(), rate, threads);
-        Checks equality = new Checks(names -> names, quickPass::notProvenEqual, sides::unequal);
+        Checks equality = new Checks(extraKeys::markCompared, quickPass::notProvenEqual, sides::unequal);
         Future<BitSet> comparing = inBackground(() -> scan(ofSource, equality, addSuspects));
         warnOfMissedSlots(
                 source, await(recheckTask, comparing, progress(Phase.COMPARE, pair, totals.source(), rechecker)));
@@ -346,7 +347,7 @@ final class VerifyRun implements AutoCloseable {
             KeyFilter filter = settings.map().renamesKeys() ? KeyFilter.ALL : settings.filter();
             KeyScan ofTarget = new KeyScan(
                     target, pair.target(), filter, settings.slotsAtTarget(), settings.settleTimeout(), rate, threads);
-            Checks existence = new Checks(settings::sourceNames, quickPass::notProvenToExist, sides::missingAtSource);
+            Checks existence = new Checks(settings::sourceNames, extraKeys::findCandidates, extraKeys::findSuspects);
             Future<BitSet> searching = inBackground(() -> scan(ofTarget, existence, addSuspects));
             warnOfMissedSlots(
                     target, await(recheckTask, searching, progress(Phase.EXTRA, pair, totals.target(), rechecker)));
@@ -360,9 +361,9 @@ final class VerifyRun implements AutoCloseable {
     /**
      * The steps through which the keys of a scan go. Each returns the keys that need the next one.
      *
-     * @param toSourceNames drops the keys that are not compared
+     * @param select returns the source names of the keys that are to be checked
      */
-    private record Checks(UnaryOperator<List<byte[]>> toSourceNames, Check quick, Check full) {}
+    private record Checks(UnaryOperator<List<byte[]>> select, Check quick, Check full) {}
 
     private interface Check {
         List<byte[]> failing(List<byte[]> names) throws InterruptedException;
@@ -380,7 +381,7 @@ final class VerifyRun implements AutoCloseable {
         BitSet missedSlots = new BitSet();
         try {
             missedSlots = scan.run(roundTripTime(), batch -> {
-                List<byte[]> names = checks.toSourceNames.apply(batch);
+                List<byte[]> names = checks.select.apply(batch);
                 List<byte[]> unproven = checks.quick.failing(names);
                 keysInPhase.addAndGet(names.size() - unproven.size());
                 fullChecks.throwIfFailed();

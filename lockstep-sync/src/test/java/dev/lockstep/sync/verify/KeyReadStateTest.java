@@ -68,6 +68,12 @@ class KeyReadStateTest {
     }
 
     @Test
+    void theExpiryIsReadDirectlyBeforeTheValue() {
+        read(List.of(List.of("a")), 1);
+        assertThat(asked).containsExactly("type", "scard", "memory", "pexpiretime", "sscan");
+    }
+
+    @Test
     void aMemberThatIsToldTwiceCountsOnce() {
         KeyReadState<ValueDigest> once = read(List.of(List.of("a", "b"), List.of("c")), 3);
         asked.clear();

@@ -27,6 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The quick pass changes the cost of a comparison, but not its result. The target is of {@code -Dlockstep.other-server-bin}, if given. */
 @Timeout(300)
@@ -172,6 +173,24 @@ class QuickPassIT {
                     .hasMessageContaining("grant the user +hgetall");
 
             assertThat(calls(source, "dump")).isLessThan(keys / 2);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", WITHOUT_QUICK_PASS})
+    void aKeyThatTheSourceCreatesBehindItsScanIsCompared(String rules) throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            fill(List.of(source, target), 0, 100, i -> new Object[] {"SET", "key:" + i, i});
+            target.primary().command("MSET", "stale", "old", "copied", "new");
+            // The rate holds back the second batch, which is the target's, for more than a second.
+            Verify verify = prepare(source, target, rules).rate(50).listener(progress -> {
+                if (progress.phase() == VerifyProgress.Phase.EXTRA) {
+                    source.primary().command("MSET", "stale", "new", "copied", "new");
+                }
+            });
+
+            assertThat(verify.run().differences()).extracting(Difference::key).containsExactly("stale");
         }
     }
 
