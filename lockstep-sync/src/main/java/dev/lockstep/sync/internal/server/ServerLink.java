@@ -24,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -73,6 +74,7 @@ public final class ServerLink {
     private volatile ExpiryQuery expiryQuery = ExpiryQuery.ABSOLUTE;
     private final Listener listener;
     private final EventLoop loop;
+    private final LongSupplier nanoClock;
     private final RoundTripEstimator roundTrips;
     private final ReadPacer pacer;
 
@@ -116,9 +118,10 @@ public final class ServerLink {
         }
     }
 
-    ServerLink(Channel channel, NodeAddress node, Listener listener, RoundTripEstimator roundTrips, ReadPacer pacer) {
+    ServerLink(Channel channel, NodeAddress node, Listener listener, LongSupplier nanoClock, ReadPacer pacer) {
         this.pacer = pacer;
-        this.roundTrips = roundTrips;
+        this.nanoClock = nanoClock;
+        this.roundTrips = new RoundTripEstimator(nanoClock);
         this.channel = channel;
         this.node = node;
         this.listener = listener;
@@ -255,7 +258,7 @@ public final class ServerLink {
     /** From now on, pauses between socket reads as suits a snapshot; see {@link SnapshotReadPacer}. */
     public void paceSnapshotReads() {
         SnapshotReadPacer snapshotPacer = new SnapshotReadPacer(
-                System::nanoTime, () -> channel.config().getOption(ChannelOption.SO_RCVBUF), roundTripTime());
+                nanoClock, () -> channel.config().getOption(ChannelOption.SO_RCVBUF), roundTripTime());
         runOnLoop(() -> pauseAfterRead = snapshotPacer::pauseNanosAfter);
     }
 

@@ -126,8 +126,7 @@ public final class ServerLinkOpener {
                             handler.setHandshakeTimeoutMillis(timeoutMillis);
                             channel.pipeline().addLast(handler);
                         }
-                        ServerLink link =
-                                new ServerLink(channel, node, attempt, new RoundTripEstimator(System::nanoTime), pacer);
+                        ServerLink link = new ServerLink(channel, node, attempt, System::nanoTime, pacer);
                         channel.pipeline().addLast(link.handler());
                         link.whenReady(() -> {
                             channel.eventLoop()
