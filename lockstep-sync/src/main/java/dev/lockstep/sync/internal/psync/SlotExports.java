@@ -223,7 +223,7 @@ final class SlotExports {
     }
 
     private void awaitStream(long sinceNanos) throws RetryLaterException, InterruptedException {
-        callbacks.checkHealth();
+        callbacks.onWaiting();
         if (session.context().nowNanos() - sinceNanos > TIMEOUT_NANOS) {
             throw new SlotsMovedException("slots have moved, and the end of that move did not reach the spool");
         }

@@ -135,6 +135,15 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
     }
 
     @Override
+    public void onWaiting() throws RetryLaterException, InterruptedException {
+        checkHealth();
+        if (applier != null) {
+            // The awaited shard may need the right to exceed the shared memory limit for a large command.
+            applier.releaseOverLimit();
+        }
+    }
+
+    @Override
     public void checkHealth() throws RetryLaterException, InterruptedException {
         if (isStopped.getAsBoolean()) {
             throw new RetryLaterException("it is being stopped");
@@ -142,9 +151,6 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
         session.checkHealth(generation);
         publishProgress();
         if (applier != null && generation != null) {
-            // Give up the right to exceed the shared memory limit for a large command, since the awaited shard may
-            // need it.
-            applier.releaseOverLimit();
             // The lag grows while the copy waits.
             session.progress()
                     .onStreamProgress(

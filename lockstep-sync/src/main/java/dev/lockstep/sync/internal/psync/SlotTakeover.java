@@ -49,6 +49,9 @@ final class SlotTakeover {
         /** Throws if the copy must stop. */
         void checkHealth() throws RetryLaterException, InterruptedException;
 
+        /** As {@link #checkHealth}, while this shard waits for the source or for another shard. */
+        void onWaiting() throws RetryLaterException, InterruptedException;
+
         /** The offset up to which the shard's stream has been received. */
         long receivedOffset();
 
@@ -212,7 +215,7 @@ final class SlotTakeover {
         long startNanos = nanoClock.getAsLong();
         try {
             while (!coverage.await(shardNumber, offsets, nanoClock, POLL_NANOS)) {
-                callbacks.checkHealth();
+                callbacks.onWaiting();
                 if (nanoClock.getAsLong() - startNanos > RECHECK_NANOS) {
                     LOG.debug(
                             "Source shard {} waits to take over slots until other shards reach the offsets {}",
@@ -347,7 +350,7 @@ final class SlotTakeover {
         }
         ImportLog log = coverage.importLog(shardNumber);
         for (long startNanos = nanoClock.getAsLong(); !log.readAhead(ownPosition()); Thread.sleep(GOSSIP_MILLIS)) {
-            callbacks.checkHealth();
+            callbacks.onWaiting();
             if (nanoClock.getAsLong() - startNanos > RECHECK_NANOS) {
                 throw new RetryLaterException("the stream after the snapshot of a new shard has not arrived yet");
             }
