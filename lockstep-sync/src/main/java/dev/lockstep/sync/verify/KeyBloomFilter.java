@@ -37,17 +37,17 @@ final class KeyBloomFilter {
             hash = Long.rotateLeft((hash ^ octet) * MULTIPLIER, Integer.SIZE);
         }
         hash *= MULTIPLIER;
-        return hash ^ hash >>> Integer.SIZE;
+        return hash ^ (hash >>> Integer.SIZE);
     }
 
     private int index(long hash) {
-        return (int) ((hash >>> Integer.SIZE) * words.length() >>> Integer.SIZE);
+        return (int) (((hash >>> Integer.SIZE) * words.length()) >>> Integer.SIZE);
     }
 
     private static long bits(long hash) {
         long bits = 0;
         for (int i = 0; i < BITS_PER_KEY; i++) {
-            bits |= 1L << (hash >>> 6 * i); // a shift uses the low six bits of its distance
+            bits |= 1L << (hash >>> (6 * i)); // a shift uses the low six bits of its distance
         }
         return bits;
     }
