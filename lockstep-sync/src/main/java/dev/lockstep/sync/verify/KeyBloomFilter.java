@@ -8,7 +8,7 @@ final class KeyBloomFilter {
      * skips an additional check. */
 
     private static final int KEYS_PER_WORD = 4;
-    private static final int BITS_PER_KEY = 4;
+    private static final int HASH_FUNCTIONS = 4;
     private static final int MIN_WORDS = 1 << 13;
     private static final long MULTIPLIER = 0x9e3779b97f4a7c15L;
 
@@ -46,7 +46,7 @@ final class KeyBloomFilter {
 
     private static long bits(long hash) {
         long bits = 0;
-        for (int i = 0; i < BITS_PER_KEY; i++) {
+        for (int i = 0; i < HASH_FUNCTIONS; i++) {
             bits |= 1L << (hash >>> (6 * i)); // a shift uses the low six bits of its distance
         }
         return bits;

@@ -115,10 +115,11 @@ final class KeyReadState<E extends ElementSink> {
                 commands.add(expiryCommand("PEXPIRETIME"));
             }
         }
-        if (!isTooLarge) {
-            commands.addAll(content.nextCommands(budget));
+        if (isTooLarge) {
+            return commands;
         }
-        if (!commands.isEmpty() || isTooLarge) {
+        commands.addAll(content.nextCommands(budget));
+        if (!commands.isEmpty()) {
             return commands;
         }
         // A hash whose fields have all expired exists until the server deletes it, which a paused server cannot.

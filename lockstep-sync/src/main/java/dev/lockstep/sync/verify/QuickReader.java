@@ -59,13 +59,11 @@ final class QuickReader implements AutoCloseable {
     /** PTTL commands between two readings of the server's clock. They are sent apart from the values, which would widen that interval. */
     private static final class TtlReads {
         final List<ReadCommand> commands = new ArrayList<>();
-        private final ServerTime before = new ServerTime();
-        private final ServerTime after = new ServerTime();
+        private final ServerTime time = new ServerTime();
 
         List<ReadCommand> withClockReads() {
             if (!commands.isEmpty()) {
-                commands.add(0, before.command);
-                commands.add(after.command);
+                time.surround(commands);
             }
             return commands;
         }
@@ -73,9 +71,9 @@ final class QuickReader implements AutoCloseable {
         /** Null if the server has refused TIME. */
         @Nullable
         Expiry toExpiry(long ttlMillis) {
-            return before.millis() == 0 || after.millis() == 0
+            return time.beforeMillis() == 0 || time.afterMillis() == 0
                     ? null
-                    : Expiry.fromTtl(ttlMillis, before.millis(), after.millis());
+                    : Expiry.fromTtl(ttlMillis, time.beforeMillis(), time.afterMillis());
         }
     }
 

@@ -1,26 +1,44 @@
 package dev.lockstep.sync.verify;
 
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** One reading of a server's clock. */
+/** A server's clock before and after some commands, in milliseconds since 1970. A reading is 0 unless the server has answered it. */
 final class ServerTime {
 
     private static final long MICROS_PER_MILLI = 1_000;
 
-    final ReadCommand command = ReadCommand.of(this::onPart, "TIME");
+    private final Reading before = new Reading();
+    private final Reading after = new Reading();
 
-    private long millis;
-
-    /** Milliseconds since 1970; 0 unless the server has answered {@link #command}. */
-    long millis() {
-        return millis;
+    /** Adds TIME as the first and the last of these commands. */
+    void surround(List<ReadCommand> commands) {
+        commands.add(0, before.command);
+        commands.add(after.command);
     }
 
-    private void onPart(@Nullable ByteBuffer text, int depth, int index) {
-        long number = Long.parseLong(ReadConnection.text(text));
-        // TIME returns seconds, then microseconds.
-        millis = index == 0 ? TimeUnit.SECONDS.toMillis(number) : millis + number / MICROS_PER_MILLI;
+    List<ReadCommand> commands() {
+        return List.of(before.command, after.command);
+    }
+
+    long beforeMillis() {
+        return before.millis;
+    }
+
+    long afterMillis() {
+        return after.millis;
+    }
+
+    private static final class Reading {
+        final ReadCommand command = ReadCommand.of(this::onPart, "TIME");
+        long millis;
+
+        private void onPart(@Nullable ByteBuffer text, int depth, int index) {
+            long number = Long.parseLong(ReadConnection.text(text));
+            // TIME returns seconds, then microseconds.
+            millis = index == 0 ? TimeUnit.SECONDS.toMillis(number) : millis + number / MICROS_PER_MILLI;
+        }
     }
 }

@@ -7,7 +7,6 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.ErrorCode;
 import io.lettuce.core.RedisException;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -204,8 +203,7 @@ final class SideReader {
         private final List<Pending> keys = new ArrayList<>();
         private final List<Pending> needingServerTime = new ArrayList<>();
         private final List<ReadCommand> commands = new ArrayList<>();
-        private final ServerTime before = new ServerTime();
-        private final ServerTime after = new ServerTime();
+        private final ServerTime time = new ServerTime();
         private @Nullable ReadConnection node;
         private @Nullable RedisException unreachable;
         private @Nullable Pipeline pipeline;
@@ -250,8 +248,7 @@ final class SideReader {
             if (node != null) {
                 // TIME before and after the batch dates the replies, which is needed to interpret expiry times.
                 if (!needingServerTime.isEmpty()) {
-                    commands.add(0, before.command);
-                    commands.add(after.command);
+                    time.surround(commands);
                 }
                 pipeline = new Pipeline(node, commands);
                 pipelines.add(pipeline);
@@ -269,10 +266,10 @@ final class SideReader {
                 return lost.getMessage();
             }
             for (Pending pending : needingServerTime) {
-                pending.reading.setServerTime(before.millis(), after.millis());
+                pending.reading.setServerTime(time.beforeMillis(), time.afterMillis());
                 if (pending.reading.hasRelativeExpiry()) { // then a refused TIME fails the key's read
                     pending.sentCommands = new ArrayList<>(pending.sentCommands);
-                    Collections.addAll(pending.sentCommands, before.command, after.command);
+                    pending.sentCommands.addAll(time.commands());
                 }
             }
             String failure = null;
