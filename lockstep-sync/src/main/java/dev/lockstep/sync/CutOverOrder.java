@@ -38,10 +38,7 @@ public final class CutOverOrder {
 
     /** Creates an order for the copy that writes to this target. */
     public static CutOverOrder to(Deployment target) {
-        if (target.database() != 0) {
-            throw new IllegalArgumentException("The target's URI names database " + target.database()
-                    + "; expected the URI that sync was given, which names none");
-        }
+        requireNoDatabase(target);
         return new CutOverOrder(
                 target,
                 MetadataKeys.UNNAMED,
@@ -49,6 +46,13 @@ public final class CutOverOrder {
                 // period.
                 new CutOverRequest.Options(Duration.ofMinutes(1), true, false, Duration.ZERO),
                 CutOverListener.NONE);
+    }
+
+    static void requireNoDatabase(Deployment target) {
+        if (target.database() != 0) {
+            throw new IllegalArgumentException("The target's URI names database " + target.database()
+                    + "; expected the URI that sync was given, which names none");
+        }
     }
 
     /** Chooses one of the copies that share the target by its {@link SyncSettings#copyName}. */

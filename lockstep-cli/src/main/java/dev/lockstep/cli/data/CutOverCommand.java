@@ -8,8 +8,10 @@ import dev.lockstep.cli.shared.StopSignal;
 import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.CutOverOrder;
 import dev.lockstep.sync.OrderedCutOver;
+import dev.lockstep.sync.Promotion;
 import dev.lockstep.topology.Deployment;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -18,7 +20,7 @@ import picocli.CommandLine.Option;
 
 /**
  * {@code lockstep cut-over}: requests, through the target deployment, that a running {@code sync} verify and end its copy, so that the
- * application can switch.
+ * application can switch. With {@code --source-lost} it promotes the target without the source.
  */
 @Command(
         name = "cut-over",
@@ -27,7 +29,9 @@ import picocli.CommandLine.Option;
             "The order goes through the target, so sync may run anywhere, also as a service. It compares both sides while"
                     + " writes go on. Then it pauses the source's writes, or tells you to stop the writers if the source"
                     + " cannot pause, and compares the rest. This command shows the progress, and says when to switch.",
-            "Ctrl-C calls the cut-over off, and sync goes on copying."
+            "Ctrl-C calls the cut-over off, and sync goes on copying.",
+            "With --source-lost it promotes a standby without its source, whether sync runs or not. It says up to when the"
+                    + " target has the source's writes. If it is interrupted, run it again."
         },
         footer = {
             "",
@@ -35,12 +39,13 @@ import picocli.CommandLine.Option;
             "",
             "Exit codes, besides those in ${ROOT-COMMAND-NAME} --help:",
             "  0    done: point the application to the target now",
-            "  1    no sync took the order, or the cut-over failed",
+            "  1    no sync took the order, or the cut-over was refused or failed",
             "  3    the two sides differ",
             "  130  called off by Ctrl-C",
             "",
-            "Example:",
-            "  ${ROOT-COMMAND-NAME} cut-over --to redis-cluster://new:7000"
+            "Examples:",
+            "  ${ROOT-COMMAND-NAME} cut-over --to redis-cluster://new:7000",
+            "  ${ROOT-COMMAND-NAME} cut-over --to redis-cluster://standby:7000 --source-lost"
         })
 public final class CutOverCommand implements Callable<Integer> {
 
@@ -51,7 +56,7 @@ public final class CutOverCommand implements Callable<Integer> {
             names = "--to",
             paramLabel = "URI",
             required = true,
-            description = "The target of the running sync.",
+            description = "The target that sync was given.",
             converter = DeploymentConverter.ForTarget.class,
             order = 1)
     @SuppressWarnings("NullAway.Init") // picocli sets it
@@ -94,6 +99,35 @@ public final class CutOverCommand implements Callable<Integer> {
             order = 5)
     private boolean comparePaused;
 
+    @Option(
+            names = "--source-lost",
+            description =
+                    "End the copy without the source. A running sync first applies what it has received. The source's later"
+                            + " writes are lost.",
+            order = 10)
+    private boolean sourceLost;
+
+    @Option(
+            names = "--dry-run",
+            description = "With --source-lost: only say what the target has, and what would be refused.",
+            order = 11)
+    private boolean dryRun;
+
+    @Option(
+            names = "--accept-incomplete",
+            description =
+                    "With --source-lost: go on although the full copy has not finished, the target has lost keys, or sync"
+                            + " cannot apply what it has received.",
+            order = 12)
+    private boolean acceptIncomplete;
+
+    @Option(
+            names = "--ignore-live-source",
+            description =
+                    "With --source-lost: go on although sync still reaches the source, or does not say whether it does.",
+            order = 13)
+    private boolean ignoreLiveSource;
+
     @Mixin
     private final CommonOptions common = CommonOptions.withJson(
             30, "Print one JSON object when the writers must stop, and one with the result. Progress goes to stderr.");
@@ -104,6 +138,12 @@ public final class CutOverCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
+        if (sourceLost) {
+            return promote(output);
+        }
+        common.rejectOptions(
+                List.of("--dry-run", "--accept-incomplete", "--ignore-live-source"),
+                "a source that still runs; it goes with --source-lost");
         CutOverOrder request = common.validate(this::buildRequest).listener(new CutOverListener() {
             @Override
             public void step(String line) {
@@ -126,6 +166,26 @@ public final class CutOverCommand implements Callable<Integer> {
         });
     }
 
+    private int promote(Output output) throws Exception {
+        common.rejectOptions(
+                List.of("--hold", "--no-pause", "--quiet-for", "--compare-paused"), "a lost source; leave it out");
+        Promotion promotion = common.validate(
+                () -> (copyName == null ? Promotion.of(to) : Promotion.of(to).copyName(copyName))
+                        .dryRun(dryRun)
+                        .acceptIncomplete(acceptIncomplete)
+                        .ignoreLiveSource(ignoreLiveSource));
+        return StopSignal.run(ExitCode.INTERRUPTED, () -> {
+            PromotionFacts facts = PromotionFacts.of(to, promotion.run(output::progress));
+            output.result(facts, stdout -> facts.print(stdout, checkpointKey()));
+            return facts.exitCode();
+        });
+    }
+
+    /** The name of sync's key for slot 0, with which the names of its other keys in that slot begin. */
+    private String checkpointKey() {
+        return "lockstep:ck:" + (copyName == null ? "" : copyName + ":") + "{1bz}";
+    }
+
     /**
      * Returns advice on how to continue. If the two sides differ ({@code FINDINGS}), no later cut-over can succeed. The advice is then to
      * delete sync's checkpoint key, which forces a full copy. The key's hash tag is fixed.
@@ -133,8 +193,8 @@ public final class CutOverCommand implements Callable<Integer> {
     private String adviceAfterFailure(CutOverFacts facts) {
         return "sync keeps running"
                 + (facts.exitCode() == ExitCode.FINDINGS
-                        ? ". Stop whatever else writes to the target. Then make sync copy everything again, with DEL 'lockstep:ck:"
-                                + (copyName == null ? "" : copyName + ":") + "{1bz}' at the target"
+                        ? ". Stop whatever else writes to the target. Then make sync copy everything again, with DEL '"
+                                + checkpointKey() + "' at the target"
                         : "");
     }
 

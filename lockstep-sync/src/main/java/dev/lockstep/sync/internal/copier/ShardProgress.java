@@ -283,6 +283,16 @@ public final class ShardProgress {
         return appliedOffset + snapshotBytes;
     }
 
+    /** As {@link #progressCounter}, but it also grows while a key awaits its repair. */
+    public synchronized long unitCount() {
+        return units;
+    }
+
+    /** How many bytes of the stream up to this offset are still to be applied; 0 during a full copy. */
+    public synchronized long unprocessedBytes(long endOffset) {
+        return followsStream(phase) ? Math.max(0, endOffset - processedOffset) : 0;
+    }
+
     void onFatalFailure(RuntimeException reason) {
         events.notifyListener(listener -> listener.ended(shard, reason));
     }

@@ -8,6 +8,29 @@ import java.util.function.BooleanSupplier;
 /** The running copy of all shards of a source, by PSYNC or key by key. Thread-safe. */
 public interface SourceCopier extends AutoCloseable {
 
+    /**
+     * What has been received and is not applied yet.
+     *
+     * @param isDrained whether reception is suspended, and the target and its replicas have all that the spool held
+     * @param bytes of the replication stream
+     * @param progressCounter grows while the copy makes progress
+     */
+    record Backlog(boolean isDrained, long bytes, long progressCounter) {
+        public static final Backlog NONE = new Backlog(true, 0, 0);
+
+        public Backlog plus(Backlog other) {
+            return new Backlog(
+                    isDrained && other.isDrained, bytes + other.bytes, progressCounter + other.progressCounter);
+        }
+    }
+
+    /** Stops receiving from the source, or resumes. The spool is applied meanwhile. A copy without a spool ignores it. */
+    default void setSuspended(boolean suspend) {}
+
+    default Backlog backlog() {
+        return Backlog.NONE;
+    }
+
     /** The progress of each shard. */
     List<SyncProgress.Lane> progress();
 

@@ -6,10 +6,16 @@ import dev.lockstep.sync.OrderedCutOver;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.preflight.CutOverChecks;
+import dev.lockstep.sync.internal.promotion.DrainRequest;
+import dev.lockstep.sync.internal.promotion.DrainStatus;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.IncrementalProof;
 import dev.lockstep.sync.verify.VerifyResult;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.TopologyException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -134,6 +140,28 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
 
     private static <T> List<T> concat(List<VerifyResult> results, Function<VerifyResult, List<T>> items) {
         return results.stream().flatMap(result -> items.apply(result).stream()).toList();
+    }
+
+    @Override
+    public boolean answerPromotion(ServerConnection metadataNode) throws RetryLaterException, InterruptedException {
+        CopyContext context = copy.context();
+        DrainRequest request = DrainRequest.read(metadataNode, context.metadataKeys());
+        copy.copier().setSuspended(request == DrainRequest.DRAIN);
+        if (request == null) {
+            return false;
+        }
+        if (request == DrainRequest.DRAIN) {
+            copy.source().disconnectUnreachable();
+        }
+        String reachedServer = copy.source().shards().stream()
+                .flatMap(Shard::nodes)
+                .filter(Node::reachable)
+                .map(node -> node.address().toString())
+                .findFirst()
+                .orElse("");
+        new DrainStatus(reachedServer, copy.copier().backlog(), CutOverProgress.describe(copy.progress()))
+                .write(metadataNode, context.metadataKeys().drainStatusKey(context.options().member));
+        return true;
     }
 
     @Override

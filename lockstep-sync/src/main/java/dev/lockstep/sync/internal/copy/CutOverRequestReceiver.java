@@ -5,6 +5,7 @@ import dev.lockstep.sync.OrderedCutOver;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -48,6 +49,9 @@ final class CutOverRequestReceiver implements AutoCloseable {
                 CutOverCoordinator.Requester requester,
                 Leader leader)
                 throws InterruptedException;
+
+        /** Follows the request of a promotion, and returns whether there is one. */
+        boolean answerPromotion(ServerConnection metadataNode) throws RetryLaterException, InterruptedException;
 
         /** @throws SyncException if the copy has ended without a cut-over */
         void throwIfFailed();
@@ -102,15 +106,25 @@ final class CutOverRequestReceiver implements AutoCloseable {
     private void runPollLoop() {
         try (mailbox) {
             while (!isClosing && !completion.isDone()) {
-                CutOverRequest request = acceptNextRequest();
+                boolean isPromoting = answerPromotion();
+                CutOverRequest request = isPromoting ? null : acceptNextRequest();
                 if (request == null) {
-                    awaitWakeUp(IDLE_POLL_MILLIS);
+                    awaitWakeUp(isPromoting ? ACTIVE_POLL_MILLIS : IDLE_POLL_MILLIS);
                 } else {
                     serve(request);
                 }
             }
         } catch (InterruptedException e) {
             // The target is unresponsive, and the process is ending.
+        }
+    }
+
+    private boolean answerPromotion() throws InterruptedException {
+        try {
+            return handler.answerPromotion(mailbox.connection());
+        } catch (RetryLaterException | OperatorNeededException e) {
+            onMailboxFailure(e);
+            return false;
         }
     }
 

@@ -173,7 +173,7 @@ public final class CutOverRequestSender implements AutoCloseable {
             throw new SyncException(problem + ". It has the copies " + otherCopies + "; choose one with --copy-name");
         }
         throw new SyncException(problem + ". Start sync, leave it running, and give the order again with the same --to"
-                + (metadataKeys.isNamed() ? " and --copy-name" : ""));
+                + (metadataKeys.isNamed() ? " and --copy-name" : "") + ". If the source is gone, add --source-lost");
     }
 
     private @Nullable String readLeaseOwner(Member member) throws RetryLaterException, InterruptedException {

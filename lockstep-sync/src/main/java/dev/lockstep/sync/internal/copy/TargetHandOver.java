@@ -5,24 +5,20 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.sink.Canaries;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CutOverMark;
 import dev.lockstep.sync.internal.sink.LeaseKeeper;
+import dev.lockstep.sync.internal.sink.MetadataCleanup;
 import dev.lockstep.sync.internal.sink.ReplicaWait;
 import dev.lockstep.sync.internal.sink.ShardRecord;
-import dev.lockstep.sync.internal.sink.SlotAssignment;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.TargetStore;
-import dev.lockstep.topology.internal.KeySlot;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -223,39 +219,8 @@ final class TargetHandOver implements AutoCloseable {
     private void unlinkMetadataKeys() throws RetryLaterException, InterruptedException {
         cleanUpPending = false;
         withRetries(MAX_ATTEMPTS, primaries -> {
-            ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
-            ServerConnection metadataNode = primaries.recordsConnection();
-            List<CompletableFuture<Reply>> replies = new ArrayList<>();
-            // The set of keys that were waiting to be copied again.
-            replies.add(metadataNode.send(
-                    RespCommand.of("UNLINK", context.metadataKeys().suspectKeysKey())));
-            for (int slot = 0; slot < (primaries.isSharded() ? KeySlot.COUNT : 1); slot++) {
-                replies.add(primaries
-                        .nodeOf(slot)
-                        .connection()
-                        .send(RespCommand.of(
-                                "UNLINK",
-                                context.metadataKeys().checkpointKey(slot),
-                                context.metadataKeys().waitMarkerKey(slot))));
-            }
-            for (CompletableFuture<Reply> reply : replies) {
-                metadataNode.await(reply, RespCommand.of("UNLINK"));
-            }
-            // Permits are keys that allow a connection to write. They are used for fencing where CLIENT KILL is
-            // refused.
-            context.fence().revokeAllPermits(primaries);
-            leaseKeeper.stopRenewing(); // or the deleted lease would be reported as lost
-            // Removes this copy from the list of copies that share the target.
-            context.lease().registry().unregister(metadataNode);
-            metadataNode.call(
-                    "DEL",
-                    context.metadataKeys().leaseOwnerKey(),
-                    context.metadataKeys().leaseEpochKey());
-            SlotAssignment assignment = context.options().assignment;
-            if (assignment != null) {
-                metadataNode.call(context.lease().membership().deleteLeasesCommand(assignment));
-            }
-            replicaWait.await();
+            primaries.recordsConnection().call("UNLINK", context.metadataKeys().suspectKeysKey());
+            MetadataCleanup.run(primaries, context, leaseKeeper);
         });
     }
 

@@ -5,6 +5,7 @@ import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copier.CopyEvents;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.preflight.InspectedDeployment;
 import dev.lockstep.sync.internal.preflight.SelectionCheck;
 import dev.lockstep.sync.internal.sink.CopyContext;
@@ -161,6 +162,7 @@ final class TargetPreparation {
                 if (mark.conflictsWith(options)) {
                     LOG.warn("This copy overwrites the keys that the cut-over of {} handed over", mark.time());
                     primaries.recordsConnection().call(mark.deleteCommand());
+                    primaries.recordsConnection().call("DEL", new MetadataKeys(mark.copyName()).promotionKey());
                 }
             }
         } catch (RetryLaterException e) {

@@ -90,6 +90,20 @@ public record MetadataKeys(String name) {
         return UNNAMED.checkpointKey(0) + ":ended";
     }
 
+    /** The key through which a promotion asks the running processes for their state, or to stop receiving. */
+    public String drainRequestKey() {
+        return checkpointKey(0) + ":drain";
+    }
+
+    public String drainStatusKey(Member member) {
+        return leaseOwnerKey(member) + ":status";
+    }
+
+    /** The hash with the report of a promotion. */
+    public String promotionKey() {
+        return checkpointKey(0) + ":promotion";
+    }
+
     /** The set of keys that may differ, and must be copied again. */
     public String suspectKeysKey() {
         return checkpointKey(0) + ":doubts";

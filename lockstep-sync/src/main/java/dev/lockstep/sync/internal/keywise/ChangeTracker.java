@@ -142,9 +142,11 @@ final class ChangeTracker implements AutoCloseable {
         return pages.stream().allMatch(page -> page.stream().anyMatch(key -> flushes.predatesFlush(key.name())));
     }
 
-    /** Call it each second, after {@link #readCounters} has shown that the primaries answer. */
-    void pingFeeds() {
+    /** Call it each second, after {@link #readCounters} has shown that the primaries answer. Returns whether all feeds had answered. */
+    boolean pingFeeds() {
+        boolean hadAnswered = feeds.values().stream().allMatch(NodeFeeds::hasAnswered);
         feeds.values().forEach(NodeFeeds::ping);
+        return hadAnswered;
     }
 
     /**

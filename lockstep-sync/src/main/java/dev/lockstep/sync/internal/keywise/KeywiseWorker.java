@@ -68,6 +68,7 @@ final class KeywiseWorker implements AutoCloseable {
     /** The callers that wait until the target has every write made before their request. */
     private final CatchUpRequests catchUpRequests;
 
+    private final SyncedTimeTracker syncedTime;
     /** The source databases whose keys the target may hold. */
     private final Set<Integer> databases = new TreeSet<>();
 
@@ -123,6 +124,7 @@ final class KeywiseWorker implements AutoCloseable {
         this.changeTracker =
                 new ChangeTracker(source, detection, shared.source(), partition, silentKeys, rounds, databases);
         this.catchUpRequests = new CatchUpRequests(requests, rounds, dirtyKeys, group::onWorkerCaughtUp);
+        this.syncedTime = new SyncedTimeTracker(dirtyKeys, nanos -> group.onWorkerSynced(dirtyKeys, nanos));
     }
 
     /** Runs before each iteration, in addition to the checks of the worker's own connections. */
@@ -172,7 +174,9 @@ final class KeywiseWorker implements AutoCloseable {
         if (startNanos - lastPollNanos >= SECOND_NANOS) {
             lastPollNanos = startNanos;
             pollSource();
-            changeTracker.pingFeeds();
+            if (changeTracker.pingFeeds()) {
+                syncedTime.onFeedsAnswered(startNanos);
+            }
         }
         changeTracker.repairFeeds();
         // Queue the keys that the final comparison of source and target wants copied again, and force a write even if
@@ -212,6 +216,9 @@ final class KeywiseWorker implements AutoCloseable {
         }
         publishProgress();
         catchUpRequests.completeFulfilled();
+        if (rounds.hasCompleted(rounds.firstAfterGapOrFlush())) {
+            syncedTime.advance(changeTracker.seesAllChanges(), lastRoundStartNanos);
+        }
         boolean batchWasFull = dirtyCount >= pacer.batchSize();
         pacer.adjustBatchSize(batchWasFull || roundCanContinue);
         if (dirtyCount == 0 && !roundCanContinue) {

@@ -121,6 +121,11 @@ final class NodeFeeds implements AutoCloseable {
         }
     }
 
+    /** Whether every feed has answered its last ping or fence. */
+    boolean hasAnswered() {
+        return feeds.stream().allMatch(feed -> feed.fence.isDone() && !feed.fence.isCompletedExceptionally());
+    }
+
     void beginFence() {
         feeds.forEach(feed -> feed.fence = feed.connection.fence());
     }

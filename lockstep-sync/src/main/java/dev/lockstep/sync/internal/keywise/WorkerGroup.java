@@ -10,10 +10,13 @@ import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.sync.internal.sink.TargetSweep;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +33,8 @@ final class WorkerGroup {
      * all workers before it checks the source for data loss. So a worker cannot reach a server that lost its data after that check, unless
      * the worker's slots move to such a server. */
 
+    private static final long SYNCED_TIME_STEP_MILLIS = 500;
+
     private final KeywiseCopier.SharedState shared;
     /** Writes the copy's progress records to the target. */
     private final KeywiseRecords records;
@@ -37,6 +42,11 @@ final class WorkerGroup {
     private final FunctionLibraryCopier functions;
     private final AtomicInteger workersInFirstRound;
     private final Map<CompletableFuture<Void>, Integer> caughtUpWorkersByRequest = new HashMap<>();
+    /** Up to when the target has each worker's writes, in epoch milliseconds. */
+    private final Map<DirtyKeyQueue, Long> syncedMillisByWorker = new ConcurrentHashMap<>();
+
+    private final CopyMetadata metadata;
+    private long storedSyncedMillis;
     private final List<Thread> threads = new ArrayList<>();
     private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
     private final TargetStore store;
@@ -54,7 +64,8 @@ final class WorkerGroup {
         this.functions = new FunctionLibraryCopier(shared.partitions(), shared.context());
         this.workersInFirstRound = new AtomicInteger(size());
         this.store = new TargetStore(target);
-        this.evictions = new EvictionDetector(target, new CopyMetadata(store, records.copyRecordNumber()));
+        this.metadata = new CopyMetadata(store, records.copyRecordNumber());
+        this.evictions = new EvictionDetector(target, metadata);
     }
 
     int size() {
@@ -120,6 +131,22 @@ final class WorkerGroup {
         }
         evictions.poll(nowNanos);
         store.pollCanaries(nowNanos);
+        storeSyncedTime();
+    }
+
+    private void storeSyncedTime() {
+        long millis = syncedMillisByWorker.size() == size() ? Collections.min(syncedMillisByWorker.values()) : 0;
+        if (millis - storedSyncedMillis >= SYNCED_TIME_STEP_MILLIS) {
+            storedSyncedMillis = millis;
+            metadata.writeAsync(CopyMetadata.Field.SYNCED, Long.toString(millis));
+        }
+    }
+
+    /** Records that the target has every write before this time, in the slots of the worker that has this queue. */
+    void onWorkerSynced(DirtyKeyQueue worker, long syncedNanos) {
+        CopyContext context = shared.context();
+        long nowMillis = context.wallClockMillis().getAsLong();
+        syncedMillisByWorker.put(worker, nowMillis - TimeUnit.NANOSECONDS.toMillis(context.nowNanos() - syncedNanos));
     }
 
     private void stop() {

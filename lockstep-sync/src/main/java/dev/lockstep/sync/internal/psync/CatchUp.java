@@ -184,8 +184,10 @@ final class CatchUp implements StreamApplier.Inspector {
      * Changes the stage if the stream's status calls for it. DELAYING ends when the copy keeps up and has reached the source's polled
      * offset. Any other stage falls back to DELAYING when the lag grows or the stream stops. During RESTORING, and once the source is
      * gone, each call also restores one page of expiry times.
+     *
+     * @param hasStreamEnded whether a promotion has stopped the stream, and all of it is applied
      */
-    void advance(StreamApplier applier, LiveDecision.StreamStatus stream)
+    void advance(StreamApplier applier, LiveDecision.StreamStatus stream, boolean hasStreamEnded)
             throws RetryLaterException, InterruptedException {
         Step step = LiveDecision.next(stage, stream, hasReachedSource(applier));
 
@@ -196,7 +198,7 @@ final class CatchUp implements StreamApplier.Inspector {
             planner.delayExpiry(false);
             restoreTask = newRestoreTask();
             transitionTo(Stage.RESTORING);
-        } else if (restoreTask == null && mayKeepGraceForever()) {
+        } else if (restoreTask == null && mayKeepGraceForever(hasStreamEnded)) {
             restoreTask = newRestoreTask();
         }
         if (restoreTask != null) {
@@ -212,8 +214,9 @@ final class CatchUp implements StreamApplier.Inspector {
                 if (stage == Stage.RESTORING) {
                     transitionTo(Stage.REPAIRING);
                 } else {
+                    recordWriter.writePhase(ShardRecord.Phase.LIVE); // spares a promotion the scan for grace
                     LOG.warn(
-                            "Source shard {} does not answer. Its keys in the target have their true expiry times again",
+                            "Source shard {} sends nothing. Its keys in the target have their true expiry times again",
                             session.shardNumber());
                 }
             }
@@ -239,10 +242,7 @@ final class CatchUp implements StreamApplier.Inspector {
     }
 
     /** Call it while keys await a repair that cannot be made now. Warns if the source may be gone for good. */
-    void onRepairsPostponed(int keyCount) throws RetryLaterException, InterruptedException {
-        if (recordWriter.isLive() && stage == Stage.DELAYING) {
-            recordWriter.writePhase(ShardRecord.Phase.BEHIND);
-        }
+    void onRepairsPostponed(int keyCount) {
         boolean isSilent = isSourceSilent();
         if (isSilent && !hasWarnedOfRepairs) {
             context.warnings()
@@ -259,12 +259,11 @@ final class CatchUp implements StreamApplier.Inspector {
         return session.source().timeline().silenceMillis() > SOURCE_SILENCE.toMillis();
     }
 
-    private boolean mayKeepGraceForever() {
+    private boolean mayKeepGraceForever(boolean hasStreamEnded) {
         return stage == Stage.DELAYING
                 && recordWriter.phase() == ShardRecord.Phase.BEHIND
-                && (keysWithGrace == null || !keysWithGrace.isEmpty())
-                && context.nowNanos() - lastWriteNanos > SOURCE_SILENCE.toNanos()
-                && isSourceSilent();
+                && (hasStreamEnded
+                        || (context.nowNanos() - lastWriteNanos > SOURCE_SILENCE.toNanos() && isSourceSilent()));
     }
 
     private boolean hasReachedSource(StreamApplier applier) {
@@ -330,6 +329,11 @@ final class CatchUp implements StreamApplier.Inspector {
     /** Whether the copy may block until more of the stream arrives, because it has no pages to restore. */
     boolean mayWaitForStream() {
         return restoreTask == null;
+    }
+
+    /** Whether expiry times are being restored from a list of keys, which is quicker than the scan of a promotion. */
+    boolean isRestoringKnownKeys() {
+        return restoreTask != null && keysWithGrace != null;
     }
 
     boolean isLive() {

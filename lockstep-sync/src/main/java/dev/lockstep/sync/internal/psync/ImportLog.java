@@ -130,6 +130,21 @@ final class ImportLog {
         }
     }
 
+    /** Whether the spool, read to its end, has an import of this slot that has not been taken over. */
+    boolean hasImportOf(int slot) throws RetryLaterException, InterruptedException {
+        Generation origin;
+        synchronized (this) {
+            origin = generation;
+        }
+        if (origin != null) {
+            readAhead(new Position(origin.replicationId(), origin.endOffset()));
+        }
+        synchronized (this) {
+            return completedImportOf(slot) != null
+                    || running.values().stream().anyMatch(keys -> keys.slots().get(slot));
+        }
+    }
+
     synchronized long offset() {
         return offset;
     }

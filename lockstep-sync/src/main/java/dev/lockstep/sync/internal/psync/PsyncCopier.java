@@ -234,6 +234,16 @@ public final class PsyncCopier implements SourceCopier {
     }
 
     @Override
+    public void setSuspended(boolean suspend) {
+        shardCopies.forEach(copy -> copy.setSuspended(suspend));
+    }
+
+    @Override
+    public Backlog backlog() {
+        return shardCopies.stream().map(ShardCopy::backlog).reduce(Backlog.NONE, Backlog::plus);
+    }
+
+    @Override
     public BooleanSupplier inSyncCondition(Duration timeout) {
         Map<String, Long> goalOffsets = new HashMap<>();
         return () -> hasReachedGoals(progress(), goalOffsets);

@@ -4,6 +4,7 @@ import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copier.CopyEvents;
 import dev.lockstep.sync.internal.copier.CopyThread;
 import dev.lockstep.sync.internal.copier.ShardProgress;
+import dev.lockstep.sync.internal.copier.SourceCopier;
 import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
@@ -25,6 +26,7 @@ import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
@@ -78,6 +80,7 @@ final class ShardCopy extends CopyThread {
     private final DatabaseMixing targetMixing = new DatabaseMixing();
     private int consecutiveDivergences;
     private volatile String stallReason = "";
+    private volatile boolean isDrained;
 
     private final StreamFollower.Owner followerOwner = new StreamFollower.Owner() {
         @Override
@@ -93,6 +96,11 @@ final class ShardCopy extends CopyThread {
         @Override
         public void onCaughtUp() {
             consecutiveDivergences = 0;
+        }
+
+        @Override
+        public void setDrained(boolean drained) {
+            isDrained = drained;
         }
 
         @Override
@@ -177,6 +185,20 @@ final class ShardCopy extends CopyThread {
                 : receiveProblem;
     }
 
+    void setSuspended(boolean suspend) {
+        receiver.setSuspended(suspend);
+    }
+
+    SourceCopier.Backlog backlog() {
+        // A drained spool may still end with a part of a command, which can never be applied.
+        return isDrained && receiver.isSuspended()
+                ? new SourceCopier.Backlog(true, 0, progress.progressCounter())
+                : new SourceCopier.Backlog(
+                        false,
+                        progress.unprocessedBytes(receiver.endOffset()),
+                        progress.progressCounter() + progress.unitCount());
+    }
+
     /** Reports why this copy, which has been stopped, is not restarted yet. */
     void reportBlocked(String reason) {
         progress.setPhase(ShardRecord.Phase.DIVERGED);
@@ -257,6 +279,7 @@ final class ShardCopy extends CopyThread {
             throw CopySession.unusableSpool(shardNumber, e);
         } finally {
             forbidInterrupt();
+            isDrained = false;
             if (coverage != null) {
                 // Until the next session, other shards must assume that the applied offset is unknown (-1), and that
                 // this shard's keys may have postponed expiry times (true).
@@ -267,9 +290,9 @@ final class ShardCopy extends CopyThread {
 
     /** Counts the time since the target last had all writes as lag, which includes the downtime of this process. */
     private void readSyncedTime(TargetStore store) throws RetryLaterException, InterruptedException {
-        String millis = new CopyMetadata(store, shardNumber).read(CopyMetadata.Field.SYNCED);
-        if (millis != null && millis.matches("\\d{1,13}")) {
-            progress.setSyncedAgo(Duration.ofMillis(context.wallClockMillis().getAsLong() - Long.parseLong(millis)));
+        Instant synced = new CopyMetadata(store, shardNumber).readSyncedTime();
+        if (synced != null) {
+            progress.setSyncedAgo(Duration.ofMillis(context.wallClockMillis().getAsLong() - synced.toEpochMilli()));
         }
     }
 

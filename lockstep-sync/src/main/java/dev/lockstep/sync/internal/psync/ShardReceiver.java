@@ -183,6 +183,21 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
         return source.state() instanceof SourceState.Streaming current && current.generation() == activeGeneration;
     }
 
+    void setSuspended(boolean suspend) {
+        source.setSuspended(suspend);
+    }
+
+    /** Whether a promotion of the target has stopped the reception. */
+    boolean isSuspended() {
+        return source.isSuspended();
+    }
+
+    /** The offset up to which the stream in use has been received; 0 before there is one. */
+    long endOffset() {
+        Generation current = activeGeneration;
+        return current == null ? 0 : current.endOffset();
+    }
+
     /** Whether nothing arrives because the spool cannot take it. */
     boolean isSpoolFull() {
         return source.state() instanceof SourceState.Waiting;

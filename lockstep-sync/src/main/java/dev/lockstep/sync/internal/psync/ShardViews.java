@@ -4,6 +4,7 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.topology.Node;
+import java.util.BitSet;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
@@ -14,6 +15,7 @@ final class ShardViews {
 
     private final String shard;
     private final AtomicReference<@Nullable Sample> latest = new AtomicReference<>();
+    private volatile BitSet lastOwnedSlots = new BitSet();
 
     ShardViews(String shard) {
         this.shard = shard;
@@ -25,12 +27,14 @@ final class ShardViews {
         Node primary = nodes.primaryOf(shard);
         try {
             SourceNodes.SlotsAtPosition view = nodes.readSlots(shard);
+            lastOwnedSlots = view.slots().owned();
             if (primary != null) {
                 latest.compareAndSet(previous, new Sample(primary, view, false));
             }
             return view;
         } catch (RetryLaterException | SlotsMovedException e) {
-            boolean mayHaveDissolved = primary == null || primary.reachable();
+            Node current = nodes.primaryOf(shard);
+            boolean mayHaveDissolved = current == null || current.reachable();
             SourceNodes.SlotsAtPosition finalView =
                     previous != null && mayHaveDissolved ? readFinal(nodes, previous) : null;
             if (finalView == null) {
@@ -55,6 +59,11 @@ final class ShardViews {
             latest.compareAndSet(previous, null); // each further attempt could cost a timeout
             return null;
         }
+    }
+
+    /** Whether the shard owned the slot when its primary last answered. */
+    boolean lastOwned(int slot) {
+        return lastOwnedSlots.get(slot);
     }
 
     /** The offset at which the stream of a dissolved shard ends; otherwise -1. */

@@ -86,7 +86,7 @@ final class SlotExports {
             return false;
         }
         int slot = unit.command(0).slot(1);
-        if (coverage.holder(slot) != session.shardNumber()) {
+        if (coverage.holder(slot) != session.shardNumber() || (session.source().isSuspended() && !mayHaveLeft(slot))) {
             return false;
         }
         Ownership current = ownershipAfter(unit);
@@ -110,6 +110,16 @@ final class SlotExports {
             suspectKeys.add(selection.toTargetKey(key));
         }
         return !imported.isComplete();
+    }
+
+    /** Decides without the source, which is usually gone when the target is promoted. */
+    private boolean mayHaveLeft(int slot) throws RetryLaterException, InterruptedException {
+        for (int other : coverage.shardNames().keySet()) {
+            if (other != session.shardNumber() && coverage.importLog(other).hasImportOf(slot)) {
+                return true;
+            }
+        }
+        return !coverage.views(session.shardNumber()).lastOwned(slot);
     }
 
     /** Whether a unit that was just skipped is the last of a cleanup. */

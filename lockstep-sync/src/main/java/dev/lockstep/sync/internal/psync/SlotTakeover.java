@@ -293,11 +293,20 @@ final class SlotTakeover {
     /**
      * Takes over the slots that moved to the shard, even without a command on them, if the former holders' copies have caught up.
      *
-     * @return whether the stream covers exactly the slots that the shard owns, and none is importing
+     * @return whether the stream covers exactly the slots that the shard owns, and none is importing; false if a primary does not answer
      */
     boolean reconcile(long streamOffset) throws RetryLaterException, InterruptedException {
-        MovedSlotDecision.Views views = readViews(Set.of());
-        lastReconcileNanos = nanoClock.getAsLong();
+        MovedSlotDecision.Views views;
+        try {
+            views = readViews(Set.of());
+        } catch (RetryLaterException e) {
+            callbacks.checkHealth();
+            // The spool must still be applied, since the source may be gone for good.
+            LOG.debug("The slots of source shard {} are unknown: {}", shardNumber, e.getMessage());
+            return false;
+        } finally {
+            lastReconcileNanos = nanoClock.getAsLong();
+        }
         SourceNodes.SlotsAtPosition latest = Objects.requireNonNull(latestOwnView);
         SourceNodes.SlotsAtPosition awaited =
                 pendingOwnView == null || latest.position().offset() <= streamOffset ? latest : pendingOwnView;

@@ -179,6 +179,11 @@ final class StreamApplier {
         return queue.appliedOffset();
     }
 
+    /** Whether every unit is applied that the spool held at the last {@link #applyAvailable}. */
+    boolean hasAppliedAll() {
+        return queue.isEmpty() && unitReader.isExhausted() && !unitReader.holdsUnitBack();
+    }
+
     /** The offset up to which all keys are up to date. It stays behind the applied offset while a key is suspect. */
     long consistentOffset() {
         return suspectKeys.consistentOffset();

@@ -45,6 +45,9 @@ final class StreamFollower {
 
         /** Called repeatedly with the reason why the copy does not become live; empty if there is none. */
         void onStalled(String reason);
+
+        /** Called repeatedly with whether reception is suspended, and nothing that has arrived is left to apply or to record. */
+        void setDrained(boolean drained);
     }
 
     private final CopySession session;
@@ -176,9 +179,11 @@ final class StreamFollower {
             session.progress().setMaxLiveLag(LiveDecision.maxLiveLagMillis(latencies));
             // After a restart, the stored phase LIVE only describes the earlier process, so it is not reported until
             // the stream arrives.
-            if (recordWriter.phase() != ShardRecord.Phase.LIVE
-                    || session.source().isStreaming()) {
-                session.progress().setPhase(recordWriter.phase());
+            ShardRecord.Phase phase = recordWriter.isLive() && !catchUp.isLive() && !suspectKeys.isEmpty()
+                    ? ShardRecord.Phase.BEHIND
+                    : recordWriter.phase();
+            if (phase != ShardRecord.Phase.LIVE || session.source().isStreaming()) {
+                session.progress().setPhase(phase);
             }
             lateWrites.onProgress(
                     timeline.lastSampleUpTo(applier.appliedOffset()), catchUp.stage() == LiveDecision.Stage.DELAYING);
@@ -187,13 +192,15 @@ final class StreamFollower {
                 applier.drain();
                 lateWrites.expiries().scanNextPage();
             }
+            boolean isSuspended = session.source().isSuspended();
             applier.applyAvailable(catchUp.mayWaitForStream());
+            boolean hasStreamEnded = isSuspended && applier.hasAppliedAll();
             session.checkHealth(generation);
             if (migrations != null) {
                 migrations.publishProgress();
                 // reconcile() takes over the slots that have moved to this shard, and returns whether the slots are
                 // settled.
-                slotsSettled = migrations.takeover().isReconcileDue(RECONCILE_INTERVAL_NANOS)
+                slotsSettled = !isSuspended && migrations.takeover().isReconcileDue(RECONCILE_INTERVAL_NANOS)
                         ? migrations.reconcile()
                         : slotsSettled;
             }
@@ -218,7 +225,7 @@ final class StreamFollower {
             owner.onStalled(stallDetector.stallReason(
                     new StallDetector.State(catchUp.stage(), stream, backlogBytes, applier.crossSlotNanos()),
                     context.nowNanos()));
-            catchUp.advance(applier, stream);
+            catchUp.advance(applier, stream, hasStreamEnded);
             // New keys may become suspect all the time. So prompt repairs are enough to go live.
             boolean repairKeepsUp = false;
             if (LiveDecision.mayRepair(catchUp.stage())) {
@@ -255,13 +262,18 @@ final class StreamFollower {
                                 applier.databaseAt(durable.offset())));
                 generation.release(durable.offset());
             }
+            owner.setDrained(
+                    hasStreamEnded && durable.offset() == applier.appliedOffset() && !catchUp.isRestoringKnownKeys());
         }
     }
 
-    /** Stores up to when the target has all writes, so that the next process counts its downtime as lag. */
+    /** Stores up to when the target has all writes, for the next process, which counts its downtime as lag, and for a promotion. */
     private void writeSyncedAt(long offset) {
         PrimaryTimeline.Sample reached = timeline.lastSampleUpTo(offset);
-        if (reached != null) {
+        // A primary that has restarted counts its offsets from an earlier point.
+        if (reached != null
+                && generation.hasPassed(
+                        reached.position().replicationId(), reached.position().offset())) {
             long ageMillis = TimeUnit.NANOSECONDS.toMillis(context.nowNanos() - reached.sentNanos());
             metadata.writeAsync(
                     CopyMetadata.Field.SYNCED,

@@ -90,6 +90,10 @@ final class UnitBatchReader {
         return isExhausted;
     }
 
+    boolean holdsUnitBack() {
+        return held != null;
+    }
+
     private static int countCrossSlotCommands(ReplicationUnit unit) {
         int count = 0;
         for (int i = 0; i < unit.commandCount(); i++) {

@@ -26,7 +26,7 @@ final class DeadPrimaryDisconnector implements TopologyListener {
         for (Shard shard : before.shards()) {
             Node primary = shard.primary();
             if (primary != null && isReplaced(primary, after)) {
-                close(primary.address());
+                close(primary.address(), "that primary is gone, and another has taken over");
             }
         }
     }
@@ -47,10 +47,10 @@ final class DeadPrimaryDisconnector implements TopologyListener {
                         .noneMatch(node -> node.address().equals(former.address()) && node.reachable());
     }
 
-    private void close(NodeAddress node) {
+    void close(NodeAddress node, String reason) {
         for (ServerLink link : links) {
             if (link.node().equals(node)) {
-                link.runOnLoop(() -> link.abort("that primary is gone, and another has taken over"));
+                link.runOnLoop(() -> link.abort(reason));
             }
         }
     }

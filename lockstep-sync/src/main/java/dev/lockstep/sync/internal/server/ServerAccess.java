@@ -162,6 +162,14 @@ public final class ServerAccess implements AutoCloseable {
         watcher.suspect(node, reason);
     }
 
+    /** Closes the connections to the nodes that do not answer, so that nobody waits for their timeouts. */
+    public void disconnectUnreachable() {
+        shards().stream()
+                .flatMap(Shard::nodes)
+                .filter(node -> !node.reachable())
+                .forEach(node -> disconnector.close(node.address(), "it does not answer"));
+    }
+
     /** Opens a short-lived connection to a node. */
     public ServerConnection probe(NodeAddress node) throws RetryLaterException, InterruptedException {
         return probe(node, deployment.timeout());

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.sink;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /** Reads and writes metadata of a copy in the target, in hash fields that older releases ignore. Confined to one thread. */
@@ -49,6 +50,12 @@ public final class CopyMetadata {
 
     public @Nullable String read(Field field) throws RetryLaterException, InterruptedException {
         return connection.call("HGET", key, fieldName(field)).string();
+    }
+
+    /** {@link Field#SYNCED}; null if it is not known. */
+    public @Nullable Instant readSyncedTime() throws RetryLaterException, InterruptedException {
+        String millis = read(Field.SYNCED);
+        return millis != null && millis.matches("\\d{1,13}") ? Instant.ofEpochMilli(Long.parseLong(millis)) : null;
     }
 
     public void write(Field field, String text) throws RetryLaterException, InterruptedException {

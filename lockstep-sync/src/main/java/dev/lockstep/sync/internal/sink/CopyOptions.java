@@ -58,6 +58,9 @@ public final class CopyOptions implements Cloneable {
     /** A target that was cut over at or before this time may be overwritten. A later cut-over stops the copy. */
     public Instant overwritesCutOverUpTo = Instant.EPOCH;
 
+    /** Whether this process promotes the target, and so takes the leases from their holders without waiting. */
+    public boolean promotes;
+
     /** The parts of values that may be dropped because an older target cannot store them. */
     public Set<Loss> allowedLosses = Set.of();
     /** Which process this is, if several processes (members) divide the source's slots among them. */

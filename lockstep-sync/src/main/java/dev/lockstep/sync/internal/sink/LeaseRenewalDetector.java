@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.sink;
 
 /** Detects from successive PTTL replies whether another process still renews its lease key. Confined to one thread. */
-final class LeaseRenewalDetector {
+public final class LeaseRenewalDetector {
 
-    static final long LEASE_MILLIS = 10_000;
+    public static final long LEASE_MILLIS = 10_000;
     static final long POLL_MILLIS = 200;
 
     private long previousMillisLeft = LEASE_MILLIS;

@@ -132,8 +132,11 @@ public final class Membership {
      */
     void endAssignment(CopyContext context, SlotAssignment assignment)
             throws RetryLaterException, InterruptedException {
-        try (TargetNode records = context.connectToRecords()) { // unlike connect(), this kills no member's connections
-            awaitLeaseExpiry(records.connection(), assignment);
+        if (!options.promotes) {
+            // Unlike connect(), this kills no member's connections.
+            try (TargetNode records = context.connectToRecords()) {
+                awaitLeaseExpiry(records.connection(), assignment);
+            }
         }
         try (TargetNodes primaries = context.connect()) {
             ReplicaWait replicaWait = ReplicaWait.create(primaries, context);

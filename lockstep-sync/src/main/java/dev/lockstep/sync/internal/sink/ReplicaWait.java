@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Shard;
 import java.util.ArrayList;
 import java.util.List;
@@ -74,9 +75,13 @@ public final class ReplicaWait {
         return shard == null
                 ? 0
                 : (int) shard.replicas().stream()
-                        .filter(node -> node.reachable() && node.promotable())
-                        .filter(node -> node.info() != null && node.info().linkUp())
+                        .filter(node -> node.promotable() && canAcknowledge(node))
                         .count();
+    }
+
+    /** Whether a replica is connected. Others are not waited for. */
+    public static boolean canAcknowledge(Node replica) {
+        return replica.reachable() && replica.info() != null && replica.info().linkUp();
     }
 
     public boolean isPending() {

@@ -61,7 +61,7 @@ public record ShardRecord(
         CATCH_UP,
         /** The target has been live, and lags now: some expiry times are extended, and some keys may have expired too early. */
         BEHIND,
-        /** The target has caught up, and its expiry times are the true ones. */
+        /** The target has caught up or its source is silent, and its expiry times are the true ones. */
         LIVE,
         /** The target has been seen to differ: only a full copy helps. */
         DIVERGED
@@ -251,14 +251,14 @@ public record ShardRecord(
     }
 
     /** The opposite of {@link #formatRanges}. */
-    static List<SlotRange> parseRanges(String text) {
+    public static List<SlotRange> parseRanges(String text) {
         return Stream.of(text.split(",", -1))
                 .filter(range -> !range.isEmpty())
                 .map(ShardRecord::parseRange)
                 .toList();
     }
 
-    static String formatRanges(List<SlotRange> slots) {
+    public static String formatRanges(List<SlotRange> slots) {
         return slots.stream().map(range -> range.first() + "-" + range.last()).collect(Collectors.joining(","));
     }
 

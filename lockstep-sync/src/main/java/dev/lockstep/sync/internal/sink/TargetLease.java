@@ -37,6 +37,7 @@ public final class TargetLease {
     private static final Logger LOG = LoggerFactory.getLogger(TargetLease.class);
     private static final String CLIENT_NAME_PREFIX = "lockstep-sync-";
     private static final String MEMBER_LABEL = " (member ";
+    private static final String PROMOTION_LABEL = " (promotion, run ";
     private static final String LEASE_MILLIS = Long.toString(LeaseRenewalDetector.LEASE_MILLIS);
 
     private final String owner;
@@ -71,8 +72,9 @@ public final class TargetLease {
         this.leaseKey = metadataKeys.leaseOwnerKey(options.member);
         this.epochKey = metadataKeys.leaseEpochKey(options.member);
         Member member = options.eventualMember();
+        String label = member.isOnly() ? " (run " : MEMBER_LABEL + member + ", run ";
         this.owner = "process " + ProcessHandle.current().pid() + " on " + host()
-                + (member.isOnly() ? " (run " : MEMBER_LABEL + member + ", run ") + instanceId + ")";
+                + (options.promotes ? PROMOTION_LABEL : label) + instanceId + ")";
     }
 
     private static String host() {
@@ -122,9 +124,12 @@ public final class TargetLease {
      * @throws OperatorNeededException if another live process is the owner; the message names it
      */
     void acquire(ServerConnection node) throws RetryLaterException, InterruptedException {
-        stopIfRejected(pin.rejectionReason(node));
+        stopIfRejected(node, pin.rejectionReason(node));
         LeaseRenewalDetector renewalDetector = new LeaseRenewalDetector();
-        while (!(node.call("SET", leaseKey, owner, "NX", "PX", LEASE_MILLIS) instanceof Reply.Status)) {
+        RespCommand take = options.promotes
+                ? RespCommand.of("SET", leaseKey, owner, "PX", LEASE_MILLIS)
+                : RespCommand.of("SET", leaseKey, owner, "NX", "PX", LEASE_MILLIS);
+        while (!(node.call(take) instanceof Reply.Status)) {
             pollOwner(node, renewalDetector);
         }
         long acquired = node.call("INCR", epochKey).number(0);
@@ -133,7 +138,7 @@ public final class TargetLease {
             node.call("SET", epochKey, Long.toString(acquired));
         }
         epoch = acquired;
-        stopIfRejected(membership.recheck(node));
+        stopIfRejected(node, membership.recheck(node));
     }
 
     /** Prefers the ID that the pins of the copy's other members have. */
@@ -176,9 +181,15 @@ public final class TargetLease {
         Thread.sleep(LeaseRenewalDetector.POLL_MILLIS);
     }
 
-    private void stopIfRejected(@Nullable String rejection) {
+    private void stopIfRejected(ServerConnection node, @Nullable String rejection)
+            throws RetryLaterException, InterruptedException {
         if (rejection != null) {
-            lostReason = rejection;
+            String holder =
+                    node.callOrError("GET", metadataKeys.leaseOwnerKey()).string();
+            lostReason = holder != null && holder.contains(PROMOTION_LABEL)
+                    ? "The copy has ended, because cut-over --source-lost promotes the target: " + holder
+                            + ". Remove this sync from its supervisor"
+                    : rejection;
             throwIfLost();
         }
     }
@@ -215,15 +226,17 @@ public final class TargetLease {
         if (!owner.equals(holder)) {
             if (!hasOwnDataId(node) && !knownServers.matches(TargetIdentity.ofServers(node, target.isSharded()))) {
                 stopIfRejected(
+                        node,
                         node
                                 + " does not know of this copy, and is the target of another one; expected the server that was copied to so far. Check where the target's address leads");
             }
-            lostReason = "This process no longer copies to the target: " + (holder == null ? "a later one" : holder)
-                    + " does, since this one stood still, or was cut off, for longer than its lease";
-            throwIfLost();
+            stopIfRejected(
+                    node,
+                    "This process no longer copies to the target: " + (holder == null ? "a later one" : holder)
+                            + " does, since this one stood still, or was cut off, for longer than its lease");
         }
         node.call("PEXPIRE", leaseKey, LEASE_MILLIS);
-        stopIfRejected(membership.recheck(node));
+        stopIfRejected(node, membership.recheck(node));
         registry.restoreEntry(node);
     }
 
@@ -236,7 +249,7 @@ public final class TargetLease {
     /** Tries to take the missing lease, and returns its holder. */
     private @Nullable String reacquire(ServerConnection node) throws RetryLaterException, InterruptedException {
         registry.restoreAfterLeaseLoss(node); // before any other key, so that the other copies recognise the server
-        stopIfRejected(membership.recheckAfterLeaseLoss(node));
+        stopIfRejected(node, membership.recheckAfterLeaseLoss(node));
         node.call("SET", leaseKey, owner, "NX", "PX", LEASE_MILLIS);
         String holder = node.call("GET", leaseKey).string();
         if (owner.equals(holder)) {
@@ -256,13 +269,14 @@ public final class TargetLease {
             return Long.toString(epoch).equals(storedEpoch);
         }
         // A later process may have handed the target over to the application while this one was frozen.
-        stopIfRejected(CutOverMark.rejectionReason(CutOverMark.read(node), options));
+        stopIfRejected(node, CutOverMark.rejectionReason(CutOverMark.read(node), options));
         TargetIdentity servers = TargetIdentity.ofServers(node, target.isSharded());
         // Recognition comes after the keys, which another thread or process of this copy may just have written.
         if (!knownServers.matches(servers)
                 && TargetIdentity.holdsKeys(target, node)
                 && !isRecognisedAsTarget(node, servers)) {
             stopIfRejected(
+                    node,
                     node + " does not know of this copy, and holds other data; expected the server that was copied"
                             + " to so far. " + pin.overwriteAdvice());
         }

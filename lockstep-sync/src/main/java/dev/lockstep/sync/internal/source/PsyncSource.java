@@ -80,6 +80,7 @@ public final class PsyncSource implements AutoCloseable {
     private final SourceListener listener;
 
     private volatile SourceState state = new SourceState.Connecting();
+    private volatile boolean suspended;
 
     // Confined to the event loop.
     private @Nullable PsyncConnection connection;
@@ -118,6 +119,21 @@ public final class PsyncSource implements AutoCloseable {
                 current.onClosed(reason);
             }
         });
+    }
+
+    /** Disconnects and stays disconnected, or ends that. It takes effect asynchronously. */
+    public void setSuspended(boolean suspend) {
+        loop.execute(() -> {
+            if (suspend && connection != null) {
+                connection.onClosed("the target is being promoted");
+            }
+            suspended = suspend;
+        });
+    }
+
+    /** Whether a suspension is in effect, so that the spool does not grow. */
+    public boolean isSuspended() {
+        return suspended;
     }
 
     /** Returns when nothing is written to the spool any more. */
@@ -220,6 +236,10 @@ public final class PsyncSource implements AutoCloseable {
 
     private void connect() {
         if (state instanceof SourceState.Stopped) {
+            return;
+        }
+        if (suspended) {
+            connectLater();
             return;
         }
         state = new SourceState.Connecting();

@@ -1,0 +1,88 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.cli.shared.ExitCode;
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.sync.PromotionResult;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.SlotRange;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/** The result of {@code cut-over --source-lost}, as text and as JSON. See {@link PromotionResult}. */
+record PromotionFacts(
+        int schemaVersion,
+        String from,
+        String to,
+        boolean promoted,
+        @Nullable Instant promotedAt,
+        List<Shard> shards,
+        long keysAwaitingRepair,
+        long unappliedBytes,
+        List<String> refusals,
+        List<String> warnings) {
+
+    record Shard(String slots, boolean complete, @Nullable Instant syncedUntil, String problem) {
+
+        private String describe() {
+            String label = slots.equals(SlotRange.ALL.brief()) ? "All keys: " : "Slots " + slots + ": ";
+            if (!complete) {
+                return (slots.isEmpty() ? "A new shard: " : label) + "incomplete, because " + problem + ".";
+            }
+            return label
+                    + (syncedUntil == null
+                            ? "the full copy has finished. It is not known up to when the target has the later writes."
+                            : "the target has every write before " + syncedUntil + ".");
+        }
+    }
+
+    static PromotionFacts of(Deployment to, PromotionResult result) {
+        return new PromotionFacts(
+                1,
+                result.source(),
+                to.toString(),
+                result.isPromoted(),
+                result.promotedAt(),
+                result.shards().stream()
+                        .map(shard -> new Shard(
+                                SlotRange.text(shard.slots()),
+                                shard.isComplete(),
+                                shard.syncedUntil(),
+                                shard.problem()))
+                        .toList(),
+                result.keysAwaitingRepair(),
+                result.unappliedBytes(),
+                result.refusals(),
+                result.warnings());
+    }
+
+    ExitCode exitCode() {
+        return refusals.isEmpty() ? ExitCode.OK : ExitCode.FAILURE;
+    }
+
+    /** @param keyPrefix the prefix of the copy's own keys in the target */
+    void print(Output output, String keyPrefix) {
+        output.line("The copy from " + from + ":");
+        shards.forEach(shard -> output.line("  " + shard.describe()));
+        output.line(String.format(Locale.ROOT, "  Keys that awaited a repair: %,d.", keysAwaitingRepair)
+                + (keysAwaitingRepair == 0
+                        ? ""
+                        : " They may be missing or incomplete. SMEMBERS '" + keyPrefix + ":doubts' lists them."));
+        if (unappliedBytes > 0) {
+            output.line(String.format(Locale.ROOT, "  Not applied from sync's spool: %,d bytes.", unappliedBytes));
+        }
+        output.line("");
+        warnings.forEach(warning -> output.line("Warning: " + warning + "."));
+        refusals.forEach(refusal -> output.line("Refused: " + refusal + "."));
+        if (promoted) {
+            output.line("The target was promoted at " + promotedAt + ". Point the application to " + to + " now.");
+            output.line("If the source returns, it takes writes again. Keep the application away from it.");
+        } else {
+            output.line(
+                    refusals.isEmpty()
+                            ? "Nothing stands in the way. The target is not promoted yet."
+                            : "The target is not promoted.");
+        }
+    }
+}

@@ -1,0 +1,82 @@
+package dev.lockstep.sync;
+
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.promotion.PromotionRun;
+import dev.lockstep.sync.internal.promotion.PromotionRun.Options;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NetworkThreads;
+import java.util.function.Consumer;
+
+/**
+ * Ends a copy whose source is gone, so that the application can use the target. Immutable; every setter returns a new object.
+ *
+ * <pre>{@code
+ * PromotionResult result = Promotion.of(Deployment.parse("redis-cluster://10.1.0.1")).run(System.out::println);
+ * }</pre>
+ *
+ * <p>A running {@link Sync} that {@linkplain Sync#acceptOrders accepts orders} first applies its spool, and then fails with a
+ * {@link SyncException}. One that has died or hangs is fenced. The target gets its true expiry times, and the same mark as after a
+ * {@link CutOverOrder}.
+ */
+public final class Promotion {
+
+    private final Deployment target;
+    private final Options options;
+
+    private Promotion(Deployment target, Options options) {
+        this.target = target;
+        this.options = options;
+    }
+
+    /** Creates the promotion of a copy's target. */
+    public static Promotion of(Deployment target) {
+        CutOverOrder.requireNoDatabase(target);
+        return new Promotion(target, new Options(MetadataKeys.UNNAMED, false, false, false));
+    }
+
+    /** Chooses one of the copies that share the target by its {@link SyncSettings#copyName}. */
+    public Promotion copyName(String name) {
+        return with(MetadataKeys.named(name), options.isDryRun());
+    }
+
+    /** Only reports what the target has, and what would be refused. Off if not set. */
+    public Promotion dryRun(boolean dryRun) {
+        return with(options.keys(), dryRun);
+    }
+
+    private Promotion with(MetadataKeys keys, boolean dryRun) {
+        return new Promotion(
+                target, new Options(keys, dryRun, options.acceptsIncomplete(), options.ignoresLiveSource()));
+    }
+
+    /** Promotes a target that has no complete copy, or whose running copy cannot apply its spool. Off if not set. */
+    public Promotion acceptIncomplete(boolean accept) {
+        return new Promotion(
+                target, new Options(options.keys(), options.isDryRun(), accept, options.ignoresLiveSource()));
+    }
+
+    /** Promotes the target even if a running copy still reaches the source, or does not say whether it does. Off if not set. */
+    public Promotion ignoreLiveSource(boolean ignore) {
+        return new Promotion(
+                target, new Options(options.keys(), options.isDryRun(), options.acceptsIncomplete(), ignore));
+    }
+
+    /**
+     * Promotes the target, unless the result lists refusals. After an exception or a crash, call it again: it finishes the work, or
+     * repeats the result.
+     *
+     * @param progress receives a line for the user at each step
+     * @throws dev.lockstep.topology.TopologyException if the target cannot be reached
+     * @throws SyncException if the target has no such copy, or keeps failing
+     */
+    public PromotionResult run(Consumer<String> progress) throws InterruptedException {
+        try (NetworkThreads threads = NetworkThreads.start();
+                ServerAccess access = ServerAccess.open(target, threads, "lockstep-target")) {
+            return new PromotionRun(access, options, progress, System::nanoTime, System::currentTimeMillis).run();
+        } catch (OperatorNeededException e) {
+            throw e.toApiException();
+        }
+    }
+}

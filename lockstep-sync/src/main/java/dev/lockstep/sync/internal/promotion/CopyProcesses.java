@@ -1,0 +1,167 @@
+package dev.lockstep.sync.internal.promotion;
+
+import dev.lockstep.sync.Member;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.copier.SourceCopier.Backlog;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.LeaseRenewalDetector;
+import dev.lockstep.sync.internal.sink.SlotAssignment;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** The running processes of a copy, as a promotion sees them through their leases and {@link DrainStatus}es. Confined to one thread. */
+final class CopyProcesses implements AutoCloseable {
+
+    private static final long POLL_MILLIS = 50;
+    private static final Duration REPORT_INTERVAL = Duration.ofSeconds(5);
+
+    /** A process that has died or hangs loses its lease within this time. */
+    private static final Duration STALL_TIMEOUT = Duration.ofMillis(LeaseRenewalDetector.LEASE_MILLIS + 2_000);
+
+    /** A process notices within this time that its source has stopped answering. */
+    private static final Duration SOURCE_TIMEOUT = Duration.ofSeconds(4);
+
+    private final ServerConnection node;
+    private final MetadataKeys keys;
+    private final LongSupplier nanoClock;
+    private final Consumer<String> progress;
+    private final List<Member> members = new ArrayList<>(List.of(Member.ONLY));
+
+    private final List<DrainStatus> statuses = new ArrayList<>();
+    private final List<String> silentProcesses = new ArrayList<>();
+    private boolean hasRequested;
+
+    /** @param node the owner of slot 0 */
+    CopyProcesses(ServerConnection node, MetadataKeys keys, LongSupplier nanoClock, Consumer<String> progress)
+            throws RetryLaterException, InterruptedException {
+        this.node = node;
+        this.keys = keys;
+        this.nanoClock = nanoClock;
+        this.progress = progress;
+        SlotAssignment assignment = SlotAssignment.read(node, keys);
+        if (assignment != null) {
+            members.addAll(assignment.members());
+        }
+    }
+
+    /** Waits until each process has answered or lost its lease, and has had the time to notice a recent loss of the source. */
+    void inspect() throws RetryLaterException, InterruptedException {
+        long startNanos = nanoClock.getAsLong();
+        poll(DrainRequest.INSPECT);
+        progress.accept(
+                statuses.isEmpty() && silentProcesses.isEmpty()
+                        ? "No sync is running, so it is not known whether the source still takes writes."
+                        : "Asking sync whether it reaches the source. If it has died or hangs, this takes up to 10 s ...");
+        while ((!silentProcesses.isEmpty() && !hasElapsed(STALL_TIMEOUT, startNanos))
+                || (reachedServer() != null && !hasElapsed(SOURCE_TIMEOUT, startNanos))) {
+            Thread.sleep(POLL_MILLIS);
+            poll(DrainRequest.INSPECT);
+        }
+    }
+
+    /** Has the processes stop receiving, and waits until they have applied their spools, or make no more progress. */
+    void drain() throws RetryLaterException, InterruptedException {
+        List<String> ignored = List.copyOf(silentProcesses);
+        long lastProgressNanos = nanoClock.getAsLong();
+        long lastReportNanos = lastProgressNanos - REPORT_INTERVAL.toNanos();
+        while (!(backlog().isDrained() && ignored.containsAll(silentProcesses))
+                && !hasElapsed(STALL_TIMEOUT, lastProgressNanos)) {
+            if (hasElapsed(REPORT_INTERVAL, lastReportNanos)) {
+                lastReportNanos = nanoClock.getAsLong();
+                progress.accept(String.format(
+                        Locale.ROOT,
+                        "Waiting until sync has applied its spool: %,d bytes of writes are left ...",
+                        backlog().bytes()));
+            }
+            Backlog before = backlog();
+            Thread.sleep(POLL_MILLIS);
+            poll(DrainRequest.DRAIN);
+            if (backlog().progressCounter() != before.progressCounter()) {
+                lastProgressNanos = nanoClock.getAsLong();
+            }
+        }
+    }
+
+    private void poll(DrainRequest request) throws RetryLaterException, InterruptedException {
+        List<RespCommand> reads = new ArrayList<>();
+        for (Member member : members) {
+            reads.add(RespCommand.of("GET", keys.leaseOwnerKey(member)));
+            reads.add(RespCommand.of("GET", keys.drainStatusKey(member)));
+        }
+        List<Reply> replies = node.callInDatabase(0, reads, error -> false);
+        statuses.clear();
+        silentProcesses.clear();
+        for (int i = 0; i < replies.size(); i += 2) {
+            String process = replies.get(i).string();
+            if (process != null) {
+                DrainStatus status = DrainStatus.parse(replies.get(i + 1).string());
+                if (status == null) {
+                    silentProcesses.add(process);
+                } else {
+                    statuses.add(status);
+                }
+            }
+        }
+        if (!statuses.isEmpty() || !silentProcesses.isEmpty()) {
+            hasRequested = true;
+            request.write(node, keys);
+        }
+    }
+
+    /** A server of the source that answers a process; null if there is none. */
+    @Nullable
+    String reachedServer() {
+        return statuses.stream()
+                .map(DrainStatus::reachedServer)
+                .filter(server -> !server.isEmpty())
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** The processes that hold a lease, but do not answer. */
+    List<String> silentProcesses() {
+        return List.copyOf(silentProcesses);
+    }
+
+    Backlog backlog() {
+        return statuses.stream().map(DrainStatus::backlog).reduce(Backlog.NONE, Backlog::plus);
+    }
+
+    /** What the process with the largest backlog says about its progress. */
+    String describeBacklog() {
+        return statuses.stream()
+                .max(Comparator.comparingLong(status -> status.backlog().bytes()))
+                .map(DrainStatus::progress)
+                .orElse("");
+    }
+
+    private boolean hasElapsed(Duration duration, long startNanos) {
+        return nanoClock.getAsLong() - startNanos >= duration.toNanos();
+    }
+
+    /** Withdraws the request. */
+    @Override
+    public void close() {
+        if (!hasRequested) {
+            return;
+        }
+        List<String> delete = new ArrayList<>(List.of("DEL", keys.drainRequestKey()));
+        members.forEach(member -> delete.add(keys.drainStatusKey(member)));
+        try {
+            node.call(delete.toArray(String[]::new));
+        } catch (RetryLaterException e) {
+            // The keys expire.
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

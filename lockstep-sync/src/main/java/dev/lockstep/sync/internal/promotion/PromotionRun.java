@@ -1,0 +1,277 @@
+package dev.lockstep.sync.internal.promotion;
+
+import dev.lockstep.sync.PromotionResult;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.apply.ValueWriter;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.CopyMetadata;
+import dev.lockstep.sync.internal.sink.CopyOptions;
+import dev.lockstep.sync.internal.sink.CopyRecord;
+import dev.lockstep.sync.internal.sink.CopyRegistry;
+import dev.lockstep.sync.internal.sink.CutOverMark;
+import dev.lockstep.sync.internal.sink.LeaseKeeper;
+import dev.lockstep.sync.internal.sink.MetadataCleanup;
+import dev.lockstep.sync.internal.sink.ReplicaWait;
+import dev.lockstep.sync.internal.sink.SlotAssignment;
+import dev.lockstep.sync.internal.sink.TargetKeyScan;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetStore;
+import dev.lockstep.sync.internal.sink.TargetSweep;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** Promotes the target of a copy without the source: drains and fences the copy, marks the target, and restores its expiry times. */
+public final class PromotionRun {
+
+    /* One transaction commits the promotion: it writes the cut-over mark and the StandbyState, and deletes the copy's records. Before
+     * it, the target is an ordinary copy that sync can resume. After it, no sync starts, and a repeated run finds in the StandbyState
+     * what is left to do. So a run may be killed at any point, and a failure of the target only makes it start over. */
+
+    private static final Duration TARGET_OUTAGE_TIMEOUT = Duration.ofMinutes(1);
+    private static final long RETRY_MILLIS = 500;
+    private static final Duration REPORT_INTERVAL = Duration.ofSeconds(5);
+
+    /** @param keys identifies the copy */
+    public record Options(MetadataKeys keys, boolean isDryRun, boolean acceptsIncomplete, boolean ignoresLiveSource) {}
+
+    private final ServerAccess target;
+    private final Options options;
+    private final MetadataKeys keys;
+    private final Consumer<String> progress;
+    private final LongSupplier nanoClock;
+    private final LongSupplier wallClockMillis;
+
+    public PromotionRun(
+            ServerAccess target,
+            Options options,
+            Consumer<String> progress,
+            LongSupplier nanoClock,
+            LongSupplier wallClockMillis) {
+        this.target = target;
+        this.options = options;
+        this.keys = options.keys();
+        this.progress = progress;
+        this.nanoClock = nanoClock;
+        this.wallClockMillis = wallClockMillis;
+    }
+
+    public PromotionResult run() throws InterruptedException {
+        Long firstFailureNanos = null;
+        String lastProblem = "";
+        while (true) {
+            String problem;
+            try (TargetNodes primaries = TargetNodes.openWithoutLease(newContext(KeySelection.ALL, false))) {
+                CopyRecord copy = new TargetStore(primaries).readCopyRecord();
+                return copy.selection() == null && !copy.isStarted() ? resume(primaries) : promote(primaries, copy);
+            } catch (RetryLaterException e) {
+                problem = String.valueOf(e.getMessage());
+            } catch (OperatorNeededException e) {
+                if (!(e.getCause() instanceof RetryLaterException cause)) {
+                    throw e;
+                }
+                problem = String.valueOf(cause.getMessage());
+            }
+            firstFailureNanos = firstFailureNanos == null ? nanoClock.getAsLong() : firstFailureNanos;
+            if (nanoClock.getAsLong() - firstFailureNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
+                throw new SyncException("The target has failed for a minute: " + problem
+                        + ". Do not switch the application yet. Run the command again");
+            }
+            if (!problem.equals(lastProblem)) {
+                progress.accept("Waiting for the target: " + problem);
+            }
+            lastProblem = problem;
+            Thread.sleep(RETRY_MILLIS);
+        }
+    }
+
+    private PromotionResult promote(TargetNodes primaries, CopyRecord copy)
+            throws RetryLaterException, InterruptedException {
+        ServerConnection node = primaries.recordsConnection();
+        String source = describeSource(new CopyMetadata(new TargetStore(primaries)).read(CopyMetadata.Field.SOURCE));
+        try (CopyProcesses processes = new CopyProcesses(node, keys, nanoClock, progress)) {
+            processes.inspect();
+            List<String> refusals = new ArrayList<>(refuseLiveSource(processes));
+            // Suspending the copy would discard a snapshot that is still arriving.
+            boolean wouldAbortFullCopy = processes.reachedServer() != null
+                    && !refuseIncomplete(StandbyState.inspect(primaries)).isEmpty();
+            if (refusals.isEmpty() && !options.isDryRun() && !wouldAbortFullCopy) {
+                processes.drain();
+                refusals.addAll(refuseUnappliedSpool(processes));
+            }
+            long unappliedBytes = processes.backlog().bytes();
+            StandbyState state = StandbyState.inspect(primaries);
+            refusals.addAll(refuseIncomplete(state));
+            if (options.isDryRun() || wouldAbortFullCopy || !refusals.isEmpty()) {
+                return result(node, source, null, state, unappliedBytes, refusals);
+            }
+            CopyContext context = newContext(CopyRecord.parseSelection(copy.selection()), true);
+            try (LeaseKeeper lease = LeaseKeeper.start(context);
+                    TargetNodes writer = context.connect()) { // fences all processes of the copy
+                state = StandbyState.inspect(writer);
+                if (!refuseIncomplete(state).isEmpty()) {
+                    return result(node, source, null, state, unappliedBytes, refuseIncomplete(state));
+                }
+                CutOverMark mark = commit(writer.recordsConnection(), context, source, state);
+                finish(writer, context, lease, state);
+                return result(node, source, mark.time(), state, unappliedBytes, List.of());
+            }
+        }
+    }
+
+    /** Finishes a promotion that was committed earlier, or only repeats its result. */
+    private PromotionResult resume(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        ServerConnection node = primaries.recordsConnection();
+        CutOverMark mark = CutOverMark.latestOf(keys, CutOverMark.read(node)).orElse(null);
+        if (mark == null) {
+            List<String> others = CopyRegistry.read(node).otherNames(keys);
+            throw new SyncException("The target has no copy" + (keys.isNamed() ? " named '" + keys.name() + "'" : "")
+                    + (others.isEmpty()
+                            ? " to promote: it lacks the key " + keys.recordsKey()
+                                    + ". Give the --to and --copy-name that sync was given"
+                            : " of its own, but the copies " + others + "; choose one with --copy-name"));
+        }
+        StandbyState state = StandbyState.read(node, keys, mark);
+        if (state == null) {
+            throw new SyncException(
+                    "There is nothing to promote: a cut-over has ended the copy already, at " + mark.time());
+        }
+        if (state.slotsWithGrace() != null) {
+            if (options.isDryRun()) {
+                progress.accept("A promotion began at " + mark.time() + ", and has not finished.");
+                return result(node, mark.source(), null, state, 0, List.of());
+            }
+            progress.accept("Finishing the promotion that began at " + mark.time() + " ...");
+            CopyContext context = newContext(mark.selection(), false);
+            try (LeaseKeeper lease = LeaseKeeper.start(context);
+                    TargetNodes writer = context.connect()) {
+                finish(writer, context, lease, state);
+            }
+        }
+        return result(node, mark.source(), mark.time(), state, 0, List.of());
+    }
+
+    private CutOverMark commit(ServerConnection node, CopyContext context, String source, StandbyState state)
+            throws RetryLaterException, InterruptedException {
+        SlotAssignment assignment = SlotAssignment.read(node, keys);
+        if (assignment != null) { // a killed run may have ended the assignment, and left these
+            node.call(context.lease().membership().deleteLeasesCommand(assignment));
+        }
+        Instant now = Instant.ofEpochSecond(wallClockMillis.getAsLong() / 1_000);
+        CutOverMark mark = new CutOverMark(context.selection(), now, keys.name(), source);
+        node.callInTransaction(
+                mark.writeCommand(),
+                state.writeCommand(keys, mark),
+                RespCommand.of("DEL", keys.recordsKey(), keys.slotAssignmentKey()));
+        return mark;
+    }
+
+    private void finish(TargetNodes writer, CopyContext context, LeaseKeeper lease, StandbyState state)
+            throws RetryLaterException, InterruptedException {
+        // A failover that lost the mark would let sync resume with expiry times that it does not expect.
+        ReplicaWait.create(writer, context).await();
+        BitSet slots = state.slotsWithGrace();
+        if (slots != null && !slots.isEmpty()) {
+            restoreExpiryTimes(writer, context, slots);
+        }
+        new ValueWriter(writer, context).removeLeftovers(slot -> true);
+        MetadataCleanup.run(writer, context, lease);
+        writer.recordsConnection().call(StandbyState.finishCommand(keys));
+    }
+
+    private void restoreExpiryTimes(TargetNodes writer, CopyContext context, BitSet slots)
+            throws RetryLaterException, InterruptedException {
+        progress.accept("The copy was not live, so keys may expire too late. Restoring their expiry times ...");
+        long[] scanned = {0};
+        TargetKeyScan scan = new TargetSweep(writer, slots, context.selection()).expiryScan((database, key, millis) -> {
+            scanned[0]++;
+            return TargetSweep.withoutGrace(database, key, millis);
+        });
+        long lastReportNanos = nanoClock.getAsLong();
+        while (scan.scanNextPage()) {
+            context.lease().throwIfLost();
+            if (nanoClock.getAsLong() - lastReportNanos > REPORT_INTERVAL.toNanos()) {
+                lastReportNanos = nanoClock.getAsLong();
+                progress.accept(String.format(Locale.ROOT, "%,d keys are done ...", scanned[0]));
+            }
+        }
+    }
+
+    private List<String> refuseLiveSource(CopyProcesses processes) {
+        if (options.ignoresLiveSource()) {
+            return List.of();
+        }
+        String server = processes.reachedServer();
+        if (server != null) {
+            return List.of("The source is not lost: sync still reaches its server " + server
+                    + ". A cut-over without --source-lost loses no write. To promote the target all the same, add"
+                    + " --ignore-live-source");
+        }
+        return processes.silentProcesses().stream()
+                .map(process -> "The " + process + " holds the target, and does not say whether it reaches the source."
+                        + " It may be a sync of an earlier release, one that takes no orders, or one in another"
+                        + " cut-over. Stop it, or add --ignore-live-source")
+                .toList();
+    }
+
+    private List<String> refuseUnappliedSpool(CopyProcesses processes) {
+        return options.acceptsIncomplete() || processes.backlog().bytes() == 0
+                ? List.of()
+                : List.of("Sync cannot apply the rest of its spool: " + processes.describeBacklog()
+                        + ". Remove the cause, or add --accept-incomplete to go without these writes");
+    }
+
+    private List<String> refuseIncomplete(StandbyState state) {
+        return options.acceptsIncomplete() || state.isComplete()
+                ? List.of()
+                : List.of("The target has no complete copy, so any key may be missing or outdated. To promote it all"
+                        + " the same, add --accept-incomplete");
+    }
+
+    private PromotionResult result(
+            ServerConnection node,
+            String source,
+            @Nullable Instant promotedAt,
+            StandbyState state,
+            long unappliedBytes,
+            List<String> refusals)
+            throws RetryLaterException, InterruptedException {
+        List<String> warnings = target.shardsWithSlots().stream()
+                .flatMap(shard -> shard.replicas().stream())
+                .filter(replica -> replica.promotable() && !ReplicaWait.canAcknowledge(replica))
+                .map(replica -> "The replica " + replica.address() + " of the target is not connected, and gets the"
+                        + " mark only when it returns. Keep it from becoming a primary before that")
+                .toList();
+        int suspectKeys =
+                node.call("SMEMBERS", keys.suspectKeysKey()).elements().size();
+        return new PromotionResult(source, promotedAt, state.shards(), suspectKeys, unappliedBytes, refusals, warnings);
+    }
+
+    /** @param configuredAddress as the copy has stored it: the seeds in brackets, and the primary's name or "null" */
+    private static String describeSource(@Nullable String configuredAddress) {
+        return configuredAddress == null
+                ? "an unknown address"
+                : configuredAddress.replaceFirst("^\\[(.*)] null$", "$1").replaceFirst("^\\[(.*)] ", "$1#");
+    }
+
+    private CopyContext newContext(KeySelection selection, boolean takesOver) {
+        CopyOptions copyOptions = new CopyOptions().with(next -> {
+            next.selection = new KeySelection(selection.databases(), selection.filter(), selection.mapping(), keys);
+            next.promotes = takesOver;
+        });
+        return new CopyContext(target, "", copyOptions, progress, nanoClock, wallClockMillis);
+    }
+}

@@ -1,0 +1,159 @@
+package dev.lockstep.sync.internal.promotion;
+
+import dev.lockstep.sync.Member;
+import dev.lockstep.sync.PromotionResult.Shard;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.DivergenceException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.Canaries;
+import dev.lockstep.sync.internal.sink.CopyMetadata;
+import dev.lockstep.sync.internal.sink.CutOverMark;
+import dev.lockstep.sync.internal.sink.EvictionDetector;
+import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.sink.ShardRecord.Phase;
+import dev.lockstep.sync.internal.sink.SlotAssignment;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetStore;
+import dev.lockstep.topology.SlotRange;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a target has of its source, by the copy's records. A promotion replaces the records with this, so that it can be repeated.
+ *
+ * @param slotsWithGrace the source slots whose keys may have expiry times with grace; null once a promotion has finished
+ */
+record StandbyState(List<Shard> shards, @Nullable BitSet slotsWithGrace) {
+
+    private static final String UNFINISHED = "the full copy has not finished";
+
+    private static final String TIME_FIELD = "time";
+    private static final String SHARDS_FIELD = "shards";
+    private static final String PENDING_FIELD = "pending";
+
+    /** Reads the records of a copy, and checks that the target still has what they claim. It changes nothing. */
+    static StandbyState inspect(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        TargetStore store = new TargetStore(primaries);
+        SlotAssignment assignment = SlotAssignment.read(store.connection(), store.metadataKeys());
+        List<Shard> shards = new ArrayList<>();
+        BitSet uncovered = SlotSets.all();
+        BitSet withGrace = new BitSet();
+        for (ShardRecord record : store.readCopyRecord().shards()) {
+            if (record.isKeywise() && record.phase() == Phase.DIVERGED) {
+                continue; // it only identifies a source shard
+            }
+            BitSet slots = slotsOf(record, assignment);
+            CopyMetadata metadata = new CopyMetadata(store, record.shardNumber());
+            ShardRecord held = record;
+            String problem = switch (record.phase()) {
+                case COPY -> UNFINISHED;
+                case DIVERGED -> "sync has found that the target differs, and has not copied it again";
+                case CATCH_UP, BEHIND, LIVE -> "";
+            };
+            try {
+                if (problem.isEmpty()) {
+                    held = new Canaries(primaries, record).check();
+                    if (metadata.read(CopyMetadata.Field.EVICTED) != null) {
+                        new EvictionDetector(primaries, metadata).check();
+                    }
+                }
+            } catch (DivergenceException e) {
+                problem = String.valueOf(e.getMessage());
+            }
+            // A server that has restarted from an old file lacks writes that the stored time claims.
+            boolean isTimeValid = problem.isEmpty() && held.offset() == record.offset();
+            shards.add(new Shard(SlotRange.of(slots), isTimeValid ? metadata.readSyncedTime() : null, problem));
+            uncovered.andNot(slots);
+            if (!problem.isEmpty() || held.phase() != Phase.LIVE) {
+                withGrace.or(slots.isEmpty() ? SlotSets.all() : slots); // a new shard may be importing any slot
+            }
+        }
+        if (!uncovered.isEmpty()) {
+            shards.add(new Shard(SlotRange.of(uncovered), null, UNFINISHED));
+            withGrace.or(uncovered);
+        }
+        shards.sort(Comparator.comparingInt(
+                shard -> shard.slots().isEmpty() ? -1 : shard.slots().get(0).first()));
+        return new StandbyState(shards, withGrace);
+    }
+
+    /** A key-by-key copy has one record for all slots of a process. */
+    private static BitSet slotsOf(ShardRecord record, @Nullable SlotAssignment assignment) {
+        if (!record.isKeywise()) {
+            return SlotRange.toSet(record.slots());
+        }
+        BitSet slots = SlotSets.all();
+        for (Member member : assignment == null ? List.<Member>of() : assignment.members()) {
+            if (!member.owns(record.shardNumber())) {
+                slots.andNot(assignment.slotsOf(member));
+            }
+        }
+        return slots;
+    }
+
+    boolean isComplete() {
+        return shards.stream().allMatch(Shard::isComplete);
+    }
+
+    /** Each shard is a line with its slots, its time and its problem. */
+    RespCommand writeCommand(MetadataKeys keys, CutOverMark mark) {
+        String lines = shards.stream()
+                .map(shard -> ShardRecord.formatRanges(shard.slots()) + " "
+                        + (shard.syncedUntil() == null ? "" : shard.syncedUntil()) + " " + shard.problem())
+                .collect(Collectors.joining("\n"));
+        return RespCommand.of(
+                "HSET",
+                keys.promotionKey(),
+                TIME_FIELD,
+                mark.time().toString(),
+                SHARDS_FIELD,
+                lines,
+                PENDING_FIELD,
+                slotsWithGrace == null ? "" : ShardRecord.formatRanges(SlotRange.of(slotsWithGrace)));
+    }
+
+    static RespCommand finishCommand(MetadataKeys keys) {
+        return RespCommand.of("HDEL", keys.promotionKey(), PENDING_FIELD);
+    }
+
+    /** What was stored with this mark; null if the mark is not that of a promotion. */
+    static @Nullable StandbyState read(ServerConnection node, MetadataKeys keys, CutOverMark mark)
+            throws RetryLaterException, InterruptedException {
+        Map<String, Reply> fields = node.call("HGETALL", keys.promotionKey()).fields();
+        if (!mark.time().toString().equals(text(fields, TIME_FIELD))) {
+            return null;
+        }
+        try {
+            List<Shard> shards = String.valueOf(text(fields, SHARDS_FIELD))
+                    .lines()
+                    .map(line -> line.split(" ", 3))
+                    .map(parts -> new Shard(
+                            ShardRecord.parseRanges(parts[0]),
+                            parts[1].isEmpty() ? null : Instant.parse(parts[1]),
+                            parts[2]))
+                    .toList();
+            String pending = text(fields, PENDING_FIELD);
+            return new StandbyState(shards, pending == null ? null : SlotRange.toSet(ShardRecord.parseRanges(pending)));
+        } catch (RuntimeException e) {
+            throw new OperatorNeededException(
+                    "The target was promoted at " + mark.time() + ", but its key " + keys.promotionKey()
+                            + " cannot be read. Use the release that promoted it",
+                    e);
+        }
+    }
+
+    private static @Nullable String text(Map<String, Reply> fields, String name) {
+        return fields.getOrDefault(name, Reply.Nil.NIL).string();
+    }
+}
