@@ -60,7 +60,7 @@ class ArchitectureTest {
             "proxy",
             "CertificateExpiry Relay Relays TlsContext",
             "topology nearcache sync drill doctor cli local",
-            "TopologyWatcher ClientExecution CopyExecution DatabaseExecution CacheProgram Sync CutOverOrder VerifyRun Observation ServerInspector Deadline BytePump NodeProxy"
+            "TopologyWatcher ClientExecution CopyExecution DatabaseExecution CacheProgram Sync CutOverOrder Promotion VerifyRun Observation ServerInspector Deadline BytePump NodeProxy"
                     + " NameResolver ClientProgram Certificates PeriodicComparison WatcherLoop TopologyMonitor LoadReporter LoadRun ServerLinkOpener LoadProgress Backup BackupAgeOption VerifyCommand RestorePointArgument AcceptOption");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
@@ -88,10 +88,10 @@ class ArchitectureTest {
                     && (type.isEnum() || type.isRecord() || type.isAssignableTo(Throwable.class)));
     private static final String SYNC_ROOMS =
             "No other module names `dev.lockstep.sync.internal`. Each of its packages uses only"
-                    + " itself and those named after it: `copy`, `preflight`, `psync`, `keywise`, `load`, `backup`, `copier`, `memory`, `apply`, `archive`,"
+                    + " itself and those named after it: `copy`, `preflight`, `psync`, `keywise`, `load`, `backup`, `promotion`, `copier`, `memory`, `apply`, `archive`,"
                     + " `file`, `source`, `sink`, `spool`, `server`, `command`, `rdb`, `key`, `failure`.";
     private static final String SYNC_JOBS =
-            "The jobs of `sync` do not name each other: `preflight`, `psync`, `keywise`, `load`, `backup`.";
+            "The jobs of `sync` do not name each other: `preflight`, `psync`, `keywise`, `load`, `backup`, `promotion`.";
     private static final DescribedPredicate<JavaClass> SYNC_WORDS = wordsOf("dev.lockstep.sync");
     private static final String DRILL_ROOMS =
             "No other module names `dev.lockstep.drill.internal`. Each of its packages uses only"
@@ -105,7 +105,7 @@ class ArchitectureTest {
                     + " `aop`, `database`, `jdbc`, `eviction`, `load`, `group`, `orm`, `key`, `follow`, `report`, `config`, `session`, `connection`, `reflect`."
                     + " Only the last opens non-public members.";
     private static final String SYNC_API = "Sync SyncSettings SyncListener SyncProgress SyncException SyncMeters"
-            + " Preflight Proof CutOver CutOverOrder CutOverListener OrderedCutOver Way Member Existing Verify VerifyListener VerifyProgress VerifyResult Difference Part"
+            + " Preflight Proof CutOver CutOverOrder CutOverListener OrderedCutOver Promotion PromotionResult Way Member Existing Verify VerifyListener VerifyProgress VerifyResult Difference Part"
             + " Load KeptKey LoadListener LoadResult Backup BackupListener BackupListing LossCandidate BackupState Restore FileCheck FolderCheck";
 
     private static final Map<String, Runnable> RULES = rules();

@@ -46,6 +46,7 @@ class DocumentedJsonTest {
                 "dev.lockstep.cli.data.SyncFacts",
                 "dev.lockstep.cli.data.PreflightFacts",
                 "dev.lockstep.cli.data.CutOverFacts",
+                "dev.lockstep.cli.data.PromotionFacts",
                 "dev.lockstep.cli.data.CutOverCommand$StopWritersNotice",
                 "dev.lockstep.cli.data.BackupCommand$Facts",
                 "dev.lockstep.cli.data.RestoreFacts",

@@ -14,10 +14,19 @@ public final class DocumentedUsers {
 
     /** Runs the first line for this user on all servers, and returns the primary's URI with its login. */
     public static Deployment create(LocalDeployment deployment, String user) throws IOException {
+        return create(deployment, user, 0);
+    }
+
+    /** As {@link #create}, with the second line, which is that for the target. */
+    public static Deployment createAtTarget(LocalDeployment deployment, String user) throws IOException {
+        return create(deployment, user, 1);
+    }
+
+    private static Deployment create(LocalDeployment deployment, String user, int lineIndex) throws IOException {
         String[] command = Files.readAllLines(Path.of("../docs/permissions.md")).stream()
                 .filter(line -> line.startsWith("ACL SETUSER " + user + " "))
-                .findFirst()
-                .orElseThrow()
+                .toList()
+                .get(lineIndex)
                 .split(" ", -1);
         Releases.assumeRedis7("the lines are those for Redis 7.0");
         LocalServer primary = deployment.primary();

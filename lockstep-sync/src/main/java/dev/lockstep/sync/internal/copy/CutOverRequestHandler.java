@@ -159,7 +159,11 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
                 .map(node -> node.address().toString())
                 .findFirst()
                 .orElse("");
-        new DrainStatus(reachedServer, copy.copier().backlog(), CutOverProgress.describe(copy.progress()))
+        new DrainStatus(
+                        reachedServer,
+                        copy.source().detectionTime(),
+                        copy.copier().backlog(),
+                        CutOverProgress.describe(copy.progress()))
                 .write(metadataNode, context.metadataKeys().drainStatusKey(context.options().member));
         return true;
     }

@@ -27,8 +27,8 @@ final class CopyProcesses implements AutoCloseable {
     /** A process that has died or hangs loses its lease within this time. */
     private static final Duration STALL_TIMEOUT = Duration.ofMillis(LeaseRenewalDetector.LEASE_MILLIS + 2_000);
 
-    /** A process notices within this time that its source has stopped answering. */
-    private static final Duration SOURCE_TIMEOUT = Duration.ofSeconds(4);
+    /** A shorter silence of the source may be a fork or a slow command. */
+    private static final Duration MIN_SOURCE_SILENCE = Duration.ofSeconds(2);
 
     private final ServerConnection node;
     private final MetadataKeys keys;
@@ -53,7 +53,7 @@ final class CopyProcesses implements AutoCloseable {
         }
     }
 
-    /** Waits until each process has answered or lost its lease, and has had the time to notice a recent loss of the source. */
+    /** Waits until each process has answered or lost its lease, and it is clear whether they reach the source. */
     void inspect() throws RetryLaterException, InterruptedException {
         long startNanos = nanoClock.getAsLong();
         poll(DrainRequest.INSPECT);
@@ -61,8 +61,18 @@ final class CopyProcesses implements AutoCloseable {
                 statuses.isEmpty() && silentProcesses.isEmpty()
                         ? "No sync is running, so it is not known whether the source still takes writes."
                         : "Asking sync whether it reaches the source. If it has died or hangs, this takes up to 10 s ...");
-        while ((!silentProcesses.isEmpty() && !hasElapsed(STALL_TIMEOUT, startNanos))
-                || (reachedServer() != null && !hasElapsed(SOURCE_TIMEOUT, startNanos))) {
+        long silentSinceNanos = startNanos;
+        while (true) {
+            boolean isSourceSilent = !statuses.isEmpty() && reachedServer() == null;
+            silentSinceNanos = isSourceSilent ? silentSinceNanos : nanoClock.getAsLong();
+            boolean isSourceUnclear = isSourceSilent
+                    ? !hasElapsed(MIN_SOURCE_SILENCE, silentSinceNanos)
+                    : statuses.stream()
+                            .anyMatch(
+                                    status -> !hasElapsed(status.detectionTime().plus(MIN_SOURCE_SILENCE), startNanos));
+            if (!isSourceUnclear && (silentProcesses.isEmpty() || hasElapsed(STALL_TIMEOUT, startNanos))) {
+                return;
+            }
             Thread.sleep(POLL_MILLIS);
             poll(DrainRequest.INSPECT);
         }

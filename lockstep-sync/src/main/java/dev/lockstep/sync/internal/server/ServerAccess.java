@@ -162,6 +162,13 @@ public final class ServerAccess implements AutoCloseable {
         watcher.suspect(node, reason);
     }
 
+    /** How long the topology may list a node as reachable after its last reply. */
+    public Duration detectionTime() {
+        return deployment
+                .heartbeat()
+                .plus(RoundTripTime.withWanTimeouts(deployment).socketTimeout());
+    }
+
     /** Closes the connections to the nodes that do not answer, so that nobody waits for their timeouts. */
     public void disconnectUnreachable() {
         shards().stream()
