@@ -13,14 +13,18 @@ public interface SourceCopier extends AutoCloseable {
      *
      * @param isDrained whether reception is suspended, and the target and its replicas have all that the spool held
      * @param bytes of the replication stream
-     * @param progressCounter grows while the copy makes progress
+     * @param receivedCounter changes while the stream arrives
+     * @param progressCounter changes while the copy makes progress
      */
-    record Backlog(boolean isDrained, long bytes, long progressCounter) {
-        public static final Backlog NONE = new Backlog(true, 0, 0);
+    record Backlog(boolean isDrained, long bytes, long receivedCounter, long progressCounter) {
+        public static final Backlog NONE = new Backlog(true, 0, 0, 0);
 
         public Backlog plus(Backlog other) {
             return new Backlog(
-                    isDrained && other.isDrained, bytes + other.bytes, progressCounter + other.progressCounter);
+                    isDrained && other.isDrained,
+                    bytes + other.bytes,
+                    receivedCounter + other.receivedCounter,
+                    progressCounter + other.progressCounter);
         }
     }
 

@@ -53,29 +53,43 @@ final class CopyProcesses implements AutoCloseable {
         }
     }
 
-    /** Waits until each process has answered or lost its lease, and it is clear whether they reach the source. */
-    void inspect() throws RetryLaterException, InterruptedException {
+    /** Waits until each process has answered or lost its lease, and returns whether any still hears from the source. */
+    boolean inspect() throws RetryLaterException, InterruptedException {
         long startNanos = nanoClock.getAsLong();
         poll(DrainRequest.INSPECT);
         progress.accept(
                 statuses.isEmpty() && silentProcesses.isEmpty()
                         ? "No sync is running, so it is not known whether the source still takes writes."
                         : "Asking sync whether it reaches the source. If it has died or hangs, this takes up to 10 s ...");
-        long silentSinceNanos = startNanos;
+        long answeredNanos = startNanos;
+        long heardNanos = startNanos;
         while (true) {
-            boolean isSourceSilent = !statuses.isEmpty() && reachedServer() == null;
-            silentSinceNanos = isSourceSilent ? silentSinceNanos : nanoClock.getAsLong();
-            boolean isSourceUnclear = isSourceSilent
-                    ? !hasElapsed(MIN_SOURCE_SILENCE, silentSinceNanos)
-                    : statuses.stream()
-                            .anyMatch(
-                                    status -> !hasElapsed(status.detectionTime().plus(MIN_SOURCE_SILENCE), startNanos));
-            if (!isSourceUnclear && (silentProcesses.isEmpty() || hasElapsed(STALL_TIMEOUT, startNanos))) {
-                return;
+            boolean isSourceSilent = statuses.isEmpty() || hasElapsed(MIN_SOURCE_SILENCE, heardNanos);
+            boolean isSourceAlive = !isSourceSilent
+                    && heardNanos - answeredNanos
+                            > detectionTime().plusSeconds(1).toNanos();
+            if ((isSourceSilent || isSourceAlive)
+                    && (silentProcesses.isEmpty() || hasElapsed(STALL_TIMEOUT, startNanos))) {
+                return isSourceAlive;
             }
+            int answersBefore = statuses.size();
+            long receivedBefore = backlog().receivedCounter();
             Thread.sleep(POLL_MILLIS);
             poll(DrainRequest.INSPECT);
+            boolean hasOtherAnswers = statuses.size() != answersBefore;
+            answeredNanos = hasOtherAnswers ? nanoClock.getAsLong() : answeredNanos;
+            // On a saturated link the stream may arrive while all polls time out.
+            if (hasOtherAnswers || reachedServer() != null || backlog().receivedCounter() != receivedBefore) {
+                heardNanos = nanoClock.getAsLong();
+            }
         }
+    }
+
+    private Duration detectionTime() {
+        return statuses.stream()
+                .map(DrainStatus::detectionTime)
+                .max(Comparator.naturalOrder())
+                .orElse(Duration.ZERO);
     }
 
     /** Has the processes stop receiving, and waits until they have applied their spools, or make no more progress. */

@@ -30,6 +30,7 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -103,10 +104,10 @@ public final class PromotionRun {
         ServerConnection node = primaries.recordsConnection();
         String source = describeSource(new CopyMetadata(new TargetStore(primaries)).read(CopyMetadata.Field.SOURCE));
         try (CopyProcesses processes = new CopyProcesses(node, keys, nanoClock, progress)) {
-            processes.inspect();
-            List<String> refusals = new ArrayList<>(refuseLiveSource(processes));
+            boolean isSourceAlive = processes.inspect();
+            List<String> refusals = new ArrayList<>(refuseLiveSource(processes, isSourceAlive));
             // Suspending the copy would discard a snapshot that is still arriving.
-            boolean wouldAbortFullCopy = processes.reachedServer() != null
+            boolean wouldAbortFullCopy = isSourceAlive
                     && !refuseIncomplete(StandbyState.inspect(primaries)).isEmpty();
             if (refusals.isEmpty() && !options.isDryRun() && !wouldAbortFullCopy) {
                 processes.drain();
@@ -210,13 +211,13 @@ public final class PromotionRun {
         }
     }
 
-    private List<String> refuseLiveSource(CopyProcesses processes) {
+    private List<String> refuseLiveSource(CopyProcesses processes, boolean isSourceAlive) {
         if (options.ignoresLiveSource()) {
             return List.of();
         }
-        String server = processes.reachedServer();
-        if (server != null) {
-            return List.of("The source is not lost: sync still reaches its server " + server
+        if (isSourceAlive) {
+            return List.of("The source is not lost: sync still hears from "
+                    + Objects.requireNonNullElse(processes.reachedServer(), "it")
                     + ". A cut-over without --source-lost loses no write. To promote the target all the same, add"
                     + " --ignore-live-source");
         }

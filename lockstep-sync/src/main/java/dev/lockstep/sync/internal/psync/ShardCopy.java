@@ -190,13 +190,14 @@ final class ShardCopy extends CopyThread {
     }
 
     SourceCopier.Backlog backlog() {
+        boolean drained = isDrained && receiver.isSuspended();
+        long endOffset = receiver.endOffset();
         // A drained spool may still end with a part of a command, which can never be applied.
-        return isDrained && receiver.isSuspended()
-                ? new SourceCopier.Backlog(true, 0, progress.progressCounter())
-                : new SourceCopier.Backlog(
-                        false,
-                        progress.unprocessedBytes(receiver.endOffset()),
-                        progress.progressCounter() + progress.unitCount());
+        return new SourceCopier.Backlog(
+                drained,
+                drained ? 0 : progress.unprocessedBytes(endOffset),
+                endOffset,
+                progress.progressCounter() + progress.unitCount());
     }
 
     /** Reports why this copy, which has been stopped, is not restarted yet. */
