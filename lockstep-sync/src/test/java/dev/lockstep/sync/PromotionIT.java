@@ -19,6 +19,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -136,7 +137,12 @@ class PromotionIT {
                 source.servers().forEach(LocalServer::resume);
                 all.each().forEach(PromotionIT::awaitEnd);
             }
-            assertThat(run(promotion)).isEqualTo(result);
+            PromotionResult repeated = run(promotion);
+            assertThat(repeated)
+                    .usingRecursiveComparison()
+                    .ignoringFields("warnings")
+                    .isEqualTo(result);
+            assertThat(repeated.warnings()).singleElement().asString().contains("was promoted before");
             assertThatThrownBy(settings::start).hasMessageContaining("--overwrite-cut-over " + result.promotedAt());
             await().atMost(BOUND)
                     .untilAsserted(() ->
@@ -205,7 +211,15 @@ class PromotionIT {
             target.primary().command("HSET", MARKS, "everything", "2027-01-05T03:00:00Z  10.0.0.1:7000");
             String shards = "0-99,200-16383 2027-01-05T02:59:01.250Z \n100-199  the full copy has not finished";
             target.primary()
-                    .command("HSET", REPORT, "time", "2027-01-05T03:00:00Z", "shards", shards, "pending", "100-199");
+                    .command(
+                            "HSET",
+                            REPORT,
+                            "time",
+                            "2027-01-05T03:00:00Z",
+                            "shards",
+                            shards,
+                            "pending",
+                            "EXPIRY_TIMES");
             target.primary()
                     .command(
                             "SET",
@@ -241,7 +255,7 @@ class PromotionIT {
     /** The first refused command ends the run: before the mark, or at one of the steps after it. */
     @Tag("long")
     @ParameterizedTest
-    @ValueSource(strings = {"exec", "scan", "pexpireat", "unlink", "hdel"})
+    @ValueSource(strings = {"exec", "scan", "pexpireat", "unlink"})
     void aRunThatEndsEarlyCanBeRepeated(String refusedCommand) throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
@@ -318,6 +332,58 @@ class PromotionIT {
                 awaitEnd(all.get(0));
             }
             assertThat(data(target)).isEqualTo(written);
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void aSpoolThatNeedsTheSourceIsRefusedUnlessItIsAccepted() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.cluster().replicas(0).start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                Sync sync = takingOrders(
+                        Copies.inStep(Copies.slow(source, target, spool).keysPerSecond(3_000), BOUND),
+                        source,
+                        target)) {
+            write(source, 10_000);
+            source.primary(0).command("FLUSHALL"); // sync asks which slots that has emptied
+            await().atMost(BOUND).until(() -> hasGrace(target));
+            source.servers().forEach(LocalServer::kill);
+            Promotion promotion = Promotion.of(at(target));
+
+            PromotionResult refused = run(promotion);
+            assertThat(refused.refusals()).singleElement().asString().contains("spool", "--accept-incomplete");
+
+            PromotionResult accepted = run(promotion.acceptIncomplete(true));
+            assertThat(accepted.isPromoted()).isTrue();
+            assertThat(accepted.unappliedBytes()).isPositive();
+            assertThat(hasGrace(target)).isFalse();
+            awaitEnd(sync);
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void aFullCopyFinishesFromTheSpoolWhileASecondCommandWaitsToo() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            Copies.fill(source, "key:", 500, 10);
+            Map<String, String> written = data(source);
+            Copies.fill(target, "stale:", 10_000, 10); // their removal outlasts the timeout for a stalled copy
+            try (Sync sync = takingOrders(
+                    Copies.slow(source, target, spool).keysPerSecond(500).start(), source, target)) {
+                await().atMost(BOUND).until(() -> Copies.count(target, "key:") == 500);
+                source.primary().kill();
+                FutureTask<PromotionResult> second = new FutureTask<>(() -> run(Promotion.of(at(target))));
+                new Thread(second).start();
+
+                PromotionResult first = run(Promotion.of(at(target)));
+
+                assertThat(first.isPromoted()).isTrue();
+                assertThat(second.get().promotedAt()).isEqualTo(first.promotedAt());
+                assertThat(second.get().shards()).isEqualTo(first.shards());
+                assertThat(data(target)).isEqualTo(written);
+                awaitEnd(sync);
+            }
         }
     }
 

@@ -45,7 +45,7 @@ import picocli.CommandLine.Option;
             "",
             "Examples:",
             "  ${ROOT-COMMAND-NAME} cut-over --to redis-cluster://new:7000",
-            "  ${ROOT-COMMAND-NAME} cut-over --to redis-cluster://standby:7000 --source-lost"
+            "  ${ROOT-COMMAND-NAME} cut-over --to redis://standby:6379 --source-lost"
         })
 public final class CutOverCommand implements Callable<Integer> {
 

@@ -72,6 +72,8 @@ public final class ShardProgress {
 
     private boolean reportedEmptySource;
     private long lastSessionUnits;
+    private long furthestPosition = -1;
+    private long advancedNanos;
 
     /** For a copy that does not poll its source's offset. */
     public ShardProgress(String shard, LongSupplier nanoClock, CopyEvents events) {
@@ -97,6 +99,9 @@ public final class ShardProgress {
         synchronized (this) {
             next = withLag(next);
             changed = next != phase;
+            if (followsStream(phase) != followsStream(next)) {
+                furthestPosition = -1; // another snapshot or stream may have lower positions
+            }
             if (followsStream(phase) && !followsStream(next)) {
                 PrimaryTimeline.Sample reached = timeline.lastSampleUpTo(appliedOffset);
                 syncedAtNanos = reached == null ? syncedAtNanos : (Long) reached.sentNanos();
@@ -283,14 +288,23 @@ public final class ShardProgress {
         return appliedOffset + snapshotBytes;
     }
 
-    /** As {@link #progressCounter}, but it also grows while a key awaits its repair. */
-    public synchronized long unitCount() {
-        return units;
+    /**
+     * Whether the copy has got further than at all earlier calls in the last second, which a session that replays the stream and fails
+     * again does not. The removal of stale keys after a snapshot counts too.
+     */
+    public synchronized boolean isAdvancing() {
+        boolean isSweeping =
+                phase == SyncProgress.Phase.FULL_COPY && snapshotBytes == snapshotTotal && problem.isEmpty();
+        if (isSweeping || processedOffset + snapshotBytes > furthestPosition) {
+            furthestPosition = processedOffset + snapshotBytes;
+            advancedNanos = nanoClock.getAsLong();
+        }
+        return millisSince(advancedNanos) < 1_000;
     }
 
-    /** How many bytes of the stream up to this offset are still to be applied; 0 during a full copy. */
-    public synchronized long unprocessedBytes(long endOffset) {
-        return followsStream(phase) ? Math.max(0, endOffset - processedOffset) : 0;
+    /** The offset up to which the stream has been applied; during a full copy, that of the snapshot. */
+    public synchronized long streamOffset(long snapshotOffset) {
+        return phase == SyncProgress.Phase.FULL_COPY ? snapshotOffset : processedOffset;
     }
 
     void onFatalFailure(RuntimeException reason) {

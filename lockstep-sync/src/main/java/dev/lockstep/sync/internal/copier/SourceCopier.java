@@ -12,19 +12,19 @@ public interface SourceCopier extends AutoCloseable {
      * What has been received and is not applied yet.
      *
      * @param isDrained whether reception is suspended, and the target and its replicas have all that the spool held
+     * @param isAdvancing whether the copy has just got further than ever before
      * @param bytes of the replication stream
      * @param receivedCounter changes while the stream arrives
-     * @param progressCounter changes while the copy makes progress
      */
-    record Backlog(boolean isDrained, long bytes, long receivedCounter, long progressCounter) {
-        public static final Backlog NONE = new Backlog(true, 0, 0, 0);
+    record Backlog(boolean isDrained, boolean isAdvancing, long bytes, long receivedCounter) {
+        public static final Backlog NONE = new Backlog(true, false, 0, 0);
 
         public Backlog plus(Backlog other) {
             return new Backlog(
                     isDrained && other.isDrained,
+                    isAdvancing || other.isAdvancing,
                     bytes + other.bytes,
-                    receivedCounter + other.receivedCounter,
-                    progressCounter + other.progressCounter);
+                    receivedCounter + other.receivedCounter);
         }
     }
 

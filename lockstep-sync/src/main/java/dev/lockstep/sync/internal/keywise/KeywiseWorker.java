@@ -217,7 +217,7 @@ final class KeywiseWorker implements AutoCloseable {
         publishProgress();
         catchUpRequests.completeFulfilled();
         if (rounds.hasCompleted(rounds.firstAfterGapOrFlush())) {
-            syncedTime.advance(changeTracker.seesAllChanges(), lastRoundStartNanos);
+            syncedTime.advance(changeTracker.seesAllChanges());
         }
         boolean batchWasFull = dirtyCount >= pacer.batchSize();
         pacer.adjustBatchSize(batchWasFull || roundCanContinue);
@@ -369,6 +369,7 @@ final class KeywiseWorker implements AutoCloseable {
         }
         if (visitedAllKeys) {
             writer.assumeOnlyOwnValues();
+            syncedTime.onRoundCompleted(roundStartNanos);
         }
         if (!live) {
             group.onFirstRoundDone(target);

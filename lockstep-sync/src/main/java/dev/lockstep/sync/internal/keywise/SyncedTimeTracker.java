@@ -12,6 +12,7 @@ final class SyncedTimeTracker {
     private final DirtyKeyQueue dirtyKeys;
     private final LongConsumer listener;
 
+    private long roundStartNanos;
     private @Nullable Long pingNanos;
     /** The change feeds have reported every change before this time. */
     private @Nullable Long reportedUntilNanos;
@@ -30,15 +31,20 @@ final class SyncedTimeTracker {
         pingNanos = nowNanos;
     }
 
+    /** Call it after a round that has visited every key. */
+    void onRoundCompleted(long startNanos) {
+        roundStartNanos = startNanos;
+    }
+
     /**
-     * Call it while no key is in flight, and no round is needed to make up for lost notifications.
+     * Call it while no key is in flight, and a round has been completed since notifications were last lost.
      *
-     * @param lastRoundStartNanos counts instead of the feeds, unless they see all changes
+     * @param seesAllChanges whether the feeds count, or only the rounds
      */
-    void advance(boolean seesAllChanges, long lastRoundStartNanos) {
+    void advance(boolean seesAllChanges) {
         if (goal == null) {
             goal = new Goal(
-                    seesAllChanges && reportedUntilNanos != null ? reportedUntilNanos : lastRoundStartNanos,
+                    seesAllChanges && reportedUntilNanos != null ? reportedUntilNanos : roundStartNanos,
                     dirtyKeys.latestSequence());
         }
         if (dirtyKeys.isDrainedUpTo(goal.sequence())) {

@@ -12,8 +12,10 @@ import dev.lockstep.sync.internal.sink.SlotAssignment;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -38,7 +40,10 @@ final class CopyProcesses implements AutoCloseable {
 
     private final List<DrainStatus> statuses = new ArrayList<>();
     private final List<String> silentProcesses = new ArrayList<>();
-    private boolean hasRequested;
+    /** The unapplied bytes that each process has reported last, even if it has died since. */
+    private final Map<String, Long> bytesByProcess = new HashMap<>();
+
+    private @Nullable DrainRequest lastRequest;
 
     /** @param node the owner of slot 0 */
     CopyProcesses(ServerConnection node, MetadataKeys keys, LongSupplier nanoClock, Consumer<String> progress)
@@ -99,17 +104,16 @@ final class CopyProcesses implements AutoCloseable {
         long lastReportNanos = lastProgressNanos - REPORT_INTERVAL.toNanos();
         while (!(backlog().isDrained() && ignored.containsAll(silentProcesses))
                 && !hasElapsed(STALL_TIMEOUT, lastProgressNanos)) {
-            if (hasElapsed(REPORT_INTERVAL, lastReportNanos)) {
+            if (unappliedBytes() > 0 && hasElapsed(REPORT_INTERVAL, lastReportNanos)) {
                 lastReportNanos = nanoClock.getAsLong();
                 progress.accept(String.format(
                         Locale.ROOT,
                         "Waiting until sync has applied its spool: %,d bytes of writes are left ...",
-                        backlog().bytes()));
+                        unappliedBytes()));
             }
-            Backlog before = backlog();
             Thread.sleep(POLL_MILLIS);
             poll(DrainRequest.DRAIN);
-            if (backlog().progressCounter() != before.progressCounter()) {
+            if (backlog().isAdvancing()) {
                 lastProgressNanos = nanoClock.getAsLong();
             }
         }
@@ -132,11 +136,12 @@ final class CopyProcesses implements AutoCloseable {
                     silentProcesses.add(process);
                 } else {
                     statuses.add(status);
+                    bytesByProcess.put(process, status.backlog().bytes());
                 }
             }
         }
         if (!statuses.isEmpty() || !silentProcesses.isEmpty()) {
-            hasRequested = true;
+            lastRequest = request;
             request.write(node, keys);
         }
     }
@@ -156,6 +161,11 @@ final class CopyProcesses implements AutoCloseable {
         return List.copyOf(silentProcesses);
     }
 
+    long unappliedBytes() {
+        return bytesByProcess.values().stream().mapToLong(Long::longValue).sum();
+    }
+
+    /** Of the processes that answer now. */
     Backlog backlog() {
         return statuses.stream().map(DrainStatus::backlog).reduce(Backlog.NONE, Backlog::plus);
     }
@@ -172,16 +182,18 @@ final class CopyProcesses implements AutoCloseable {
         return nanoClock.getAsLong() - startNanos >= duration.toNanos();
     }
 
-    /** Withdraws the request. */
+    /** Withdraws the request, unless another promotion has replaced it. */
     @Override
     public void close() {
-        if (!hasRequested) {
+        if (lastRequest == null) {
             return;
         }
         List<String> delete = new ArrayList<>(List.of("DEL", keys.drainRequestKey()));
         members.forEach(member -> delete.add(keys.drainStatusKey(member)));
         try {
-            node.call(delete.toArray(String[]::new));
+            if (lastRequest == DrainRequest.DRAIN || DrainRequest.read(node, keys) != DrainRequest.DRAIN) {
+                node.call(delete.toArray(String[]::new));
+            }
         } catch (RetryLaterException e) {
             // The keys expire.
         } catch (InterruptedException e) {

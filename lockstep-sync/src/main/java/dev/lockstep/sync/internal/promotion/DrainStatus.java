@@ -18,20 +18,20 @@ public record DrainStatus(String reachedServer, Duration detectionTime, Backlog 
     private static final String TTL_MILLIS = "3000";
 
     public void write(ServerConnection node, String key) throws RetryLaterException, InterruptedException {
-        String text = backlog.isDrained() + " " + backlog.bytes() + " " + backlog.receivedCounter() + " "
-                + backlog.progressCounter() + " " + detectionTime.toMillis() + " " + reachedServer + " " + progress;
+        String text = backlog.isDrained() + " " + backlog.isAdvancing() + " " + backlog.bytes() + " "
+                + backlog.receivedCounter() + " " + detectionTime.toMillis() + " " + reachedServer + " " + progress;
         node.call("SET", key, text, "PX", TTL_MILLIS);
     }
 
     /** Null if there is no answer, or one that this release cannot read. */
     static @Nullable DrainStatus parse(@Nullable String text) {
-        if (text == null || !text.matches("(?s)\\w+( \\d{1,18}){4} \\S* .*")) {
+        if (text == null || !text.matches("(?s)\\w+ \\w+( \\d{1,18}){3} \\S* .*")) {
             return null;
         }
         String[] parts = text.split(" ", 7);
         Backlog backlog = new Backlog(
                 Boolean.parseBoolean(parts[0]),
-                Long.parseLong(parts[1]),
+                Boolean.parseBoolean(parts[1]),
                 Long.parseLong(parts[2]),
                 Long.parseLong(parts[3]));
         return new DrainStatus(parts[5], Duration.ofMillis(Long.parseLong(parts[4])), backlog, parts[6]);

@@ -8,6 +8,8 @@ import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.promotion.StandbyState.Pending;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.sink.CopyContext;
@@ -27,7 +29,6 @@ import dev.lockstep.sync.internal.sink.TargetSweep;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.BitSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -74,10 +75,11 @@ public final class PromotionRun {
         Long firstFailureNanos = null;
         String lastProblem = "";
         while (true) {
+            long attemptNanos = nanoClock.getAsLong();
             String problem;
             try (TargetNodes primaries = TargetNodes.openWithoutLease(newContext(KeySelection.ALL, false))) {
                 CopyRecord copy = new TargetStore(primaries).readCopyRecord();
-                return copy.selection() == null && !copy.isStarted() ? resume(primaries) : promote(primaries, copy);
+                return exists(copy) ? promote(primaries, copy) : resume(primaries);
             } catch (RetryLaterException e) {
                 problem = String.valueOf(e.getMessage());
             } catch (OperatorNeededException e) {
@@ -86,8 +88,10 @@ public final class PromotionRun {
                 }
                 problem = String.valueOf(cause.getMessage());
             }
-            firstFailureNanos = firstFailureNanos == null ? nanoClock.getAsLong() : firstFailureNanos;
-            if (nanoClock.getAsLong() - firstFailureNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
+            long nowNanos = nanoClock.getAsLong();
+            if (firstFailureNanos == null || nowNanos - attemptNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
+                firstFailureNanos = nowNanos;
+            } else if (nowNanos - firstFailureNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
                 throw new SyncException("The target has failed for a minute: " + problem
                         + ". Do not switch the application yet. Run the command again");
             }
@@ -105,32 +109,57 @@ public final class PromotionRun {
         String source = describeSource(new CopyMetadata(new TargetStore(primaries)).read(CopyMetadata.Field.SOURCE));
         try (CopyProcesses processes = new CopyProcesses(node, keys, nanoClock, progress)) {
             boolean isSourceAlive = processes.inspect();
+            StandbyState state = inspect(primaries);
             List<String> refusals = new ArrayList<>(refuseLiveSource(processes, isSourceAlive));
-            // Suspending the copy would discard a snapshot that is still arriving.
-            boolean wouldAbortFullCopy = isSourceAlive
-                    && !refuseIncomplete(StandbyState.inspect(primaries)).isEmpty();
-            if (refusals.isEmpty() && !options.isDryRun() && !wouldAbortFullCopy) {
+            // Without the source, a full copy may still finish from the spool. With it, a drain would abort the
+            // snapshot.
+            if (refusals.isEmpty() && !options.isDryRun() && !(isSourceAlive && isRefused(state))) {
                 processes.drain();
+                state = inspect(primaries);
+                refusals.addAll(refuseLiveSource(processes, false));
                 refusals.addAll(refuseUnappliedSpool(processes));
             }
-            long unappliedBytes = processes.backlog().bytes();
-            StandbyState state = StandbyState.inspect(primaries);
-            refusals.addAll(refuseIncomplete(state));
-            if (options.isDryRun() || wouldAbortFullCopy || !refusals.isEmpty()) {
-                return result(node, source, null, state, unappliedBytes, refusals);
-            }
-            CopyContext context = newContext(CopyRecord.parseSelection(copy.selection()), true);
-            try (LeaseKeeper lease = LeaseKeeper.start(context);
-                    TargetNodes writer = context.connect()) { // fences all processes of the copy
-                state = StandbyState.inspect(writer);
-                if (!refuseIncomplete(state).isEmpty()) {
-                    return result(node, source, null, state, unappliedBytes, refuseIncomplete(state));
+            Instant promotedAt = null;
+            if (refusals.isEmpty() && !options.isDryRun() && !isRefused(state)) {
+                CopyContext context = newContext(CopyRecord.parseSelection(copy.selection()), true);
+                try (LeaseKeeper lease = LeaseKeeper.start(context);
+                        TargetNodes writer = context.connect()) { // fences all processes of the copy
+                    state = inspect(writer);
+                    if (!isRefused(state)) {
+                        promotedAt = commit(writer.recordsConnection(), context, source, state);
+                        finish(writer, context, lease, state);
+                    }
                 }
-                CutOverMark mark = commit(writer.recordsConnection(), context, source, state);
-                finish(writer, context, lease, state);
-                return result(node, source, mark.time(), state, unappliedBytes, List.of());
             }
+            if (isRefused(state)) {
+                refusals.add("The target has no complete copy, so any key may be missing or outdated. To promote it all"
+                        + " the same, add --accept-incomplete");
+            }
+            return new PromotionResult(
+                    source,
+                    promotedAt,
+                    state.shards(),
+                    countSuspectKeys(node),
+                    processes.unappliedBytes(),
+                    refusals,
+                    warnOfReplicas());
         }
+    }
+
+    private static boolean exists(CopyRecord copy) {
+        return copy.selection() != null || copy.isStarted();
+    }
+
+    private static StandbyState inspect(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        StandbyState state = StandbyState.inspect(primaries);
+        if (!exists(new TargetStore(primaries).readCopyRecord())) {
+            throw new RetryLaterException("another command has just ended the copy");
+        }
+        return state;
+    }
+
+    private boolean isRefused(StandbyState state) {
+        return !state.isComplete() && !options.acceptsIncomplete();
     }
 
     /** Finishes a promotion that was committed earlier, or only repeats its result. */
@@ -150,11 +179,15 @@ public final class PromotionRun {
             throw new SyncException(
                     "There is nothing to promote: a cut-over has ended the copy already, at " + mark.time());
         }
-        if (state.slotsWithGrace() != null) {
-            if (options.isDryRun()) {
-                progress.accept("A promotion began at " + mark.time() + ", and has not finished.");
-                return result(node, mark.source(), null, state, 0, List.of());
-            }
+        Instant promotedAt = mark.time();
+        List<String> warnings = new ArrayList<>(warnOfReplicas());
+        if (state.pending() == Pending.NONE) {
+            warnings.add(
+                    "The target was promoted before, at " + mark.time() + ", and nothing has been copied to it since");
+        } else if (options.isDryRun()) {
+            warnings.add("A promotion began at " + mark.time() + ", and has not finished");
+            promotedAt = null;
+        } else {
             progress.accept("Finishing the promotion that began at " + mark.time() + " ...");
             CopyContext context = newContext(mark.selection(), false);
             try (LeaseKeeper lease = LeaseKeeper.start(context);
@@ -162,10 +195,11 @@ public final class PromotionRun {
                 finish(writer, context, lease, state);
             }
         }
-        return result(node, mark.source(), mark.time(), state, 0, List.of());
+        return new PromotionResult(
+                mark.source(), promotedAt, state.shards(), countSuspectKeys(node), 0, List.of(), warnings);
     }
 
-    private CutOverMark commit(ServerConnection node, CopyContext context, String source, StandbyState state)
+    private Instant commit(ServerConnection node, CopyContext context, String source, StandbyState state)
             throws RetryLaterException, InterruptedException {
         SlotAssignment assignment = SlotAssignment.read(node, keys);
         if (assignment != null) { // a killed run may have ended the assignment, and left these
@@ -177,30 +211,30 @@ public final class PromotionRun {
                 mark.writeCommand(),
                 state.writeCommand(keys, mark),
                 RespCommand.of("DEL", keys.recordsKey(), keys.slotAssignmentKey()));
-        return mark;
+        return now;
     }
 
     private void finish(TargetNodes writer, CopyContext context, LeaseKeeper lease, StandbyState state)
             throws RetryLaterException, InterruptedException {
         // A failover that lost the mark would let sync resume with expiry times that it does not expect.
         ReplicaWait.create(writer, context).await();
-        BitSet slots = state.slotsWithGrace();
-        if (slots != null && !slots.isEmpty()) {
-            restoreExpiryTimes(writer, context, slots);
+        if (state.pending() == Pending.EXPIRY_TIMES) {
+            restoreExpiryTimes(writer, context);
         }
         new ValueWriter(writer, context).removeLeftovers(slot -> true);
         MetadataCleanup.run(writer, context, lease);
         writer.recordsConnection().call(StandbyState.finishCommand(keys));
     }
 
-    private void restoreExpiryTimes(TargetNodes writer, CopyContext context, BitSet slots)
+    private void restoreExpiryTimes(TargetNodes writer, CopyContext context)
             throws RetryLaterException, InterruptedException {
         progress.accept("The copy was not live, so keys may expire too late. Restoring their expiry times ...");
         long[] scanned = {0};
-        TargetKeyScan scan = new TargetSweep(writer, slots, context.selection()).expiryScan((database, key, millis) -> {
-            scanned[0]++;
-            return TargetSweep.withoutGrace(database, key, millis);
-        });
+        TargetKeyScan scan = new TargetSweep(writer, SlotSets.all(), context.selection())
+                .expiryScan((database, key, millis) -> {
+                    scanned[0]++;
+                    return TargetSweep.withoutGrace(database, key, millis);
+                });
         long lastReportNanos = nanoClock.getAsLong();
         while (scan.scanNextPage()) {
             context.lease().throwIfLost();
@@ -231,34 +265,22 @@ public final class PromotionRun {
     private List<String> refuseUnappliedSpool(CopyProcesses processes) {
         return options.acceptsIncomplete() || processes.backlog().bytes() == 0
                 ? List.of()
-                : List.of("Sync cannot apply the rest of its spool: " + processes.describeBacklog()
-                        + ". Remove the cause, or add --accept-incomplete to go without these writes");
+                : List.of(
+                        "Sync makes no progress with its spool: " + processes.describeBacklog()
+                                + ". Remove the cause and run this again, or add --accept-incomplete to go without these writes");
     }
 
-    private List<String> refuseIncomplete(StandbyState state) {
-        return options.acceptsIncomplete() || state.isComplete()
-                ? List.of()
-                : List.of("The target has no complete copy, so any key may be missing or outdated. To promote it all"
-                        + " the same, add --accept-incomplete");
-    }
-
-    private PromotionResult result(
-            ServerConnection node,
-            String source,
-            @Nullable Instant promotedAt,
-            StandbyState state,
-            long unappliedBytes,
-            List<String> refusals)
-            throws RetryLaterException, InterruptedException {
-        List<String> warnings = target.shardsWithSlots().stream()
+    private List<String> warnOfReplicas() {
+        return target.shardsWithSlots().stream()
                 .flatMap(shard -> shard.replicas().stream())
                 .filter(replica -> replica.promotable() && !ReplicaWait.canAcknowledge(replica))
                 .map(replica -> "The replica " + replica.address() + " of the target is not connected, and gets the"
                         + " mark only when it returns. Keep it from becoming a primary before that")
                 .toList();
-        int suspectKeys =
-                node.call("SMEMBERS", keys.suspectKeysKey()).elements().size();
-        return new PromotionResult(source, promotedAt, state.shards(), suspectKeys, unappliedBytes, refusals, warnings);
+    }
+
+    private int countSuspectKeys(ServerConnection node) throws RetryLaterException, InterruptedException {
+        return node.call("SMEMBERS", keys.suspectKeysKey()).elements().size();
     }
 
     /** @param configuredAddress as the copy has stored it: the seeds in brackets, and the primary's name or "null" */

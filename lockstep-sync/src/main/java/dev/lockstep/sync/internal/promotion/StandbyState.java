@@ -31,10 +31,16 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What a target has of its source, by the copy's records. A promotion replaces the records with this, so that it can be repeated.
- *
- * @param slotsWithGrace the source slots whose keys may have expiry times with grace; null once a promotion has finished
  */
-record StandbyState(List<Shard> shards, @Nullable BitSet slotsWithGrace) {
+record StandbyState(List<Shard> shards, Pending pending) {
+
+    /** The first step that a promotion has left to do. The names are stored. */
+    enum Pending {
+        /** Some keys may have expiry times with grace. */
+        EXPIRY_TIMES,
+        CLEANUP,
+        NONE
+    }
 
     private static final String UNFINISHED = "the full copy has not finished";
 
@@ -48,7 +54,7 @@ record StandbyState(List<Shard> shards, @Nullable BitSet slotsWithGrace) {
         SlotAssignment assignment = SlotAssignment.read(store.connection(), store.metadataKeys());
         List<Shard> shards = new ArrayList<>();
         BitSet uncovered = SlotSets.all();
-        BitSet withGrace = new BitSet();
+        boolean isLive = true;
         for (ShardRecord record : store.readCopyRecord().shards()) {
             if (record.isKeywise() && record.phase() == Phase.DIVERGED) {
                 continue; // it only identifies a source shard
@@ -61,31 +67,31 @@ record StandbyState(List<Shard> shards, @Nullable BitSet slotsWithGrace) {
                 case DIVERGED -> "sync has found that the target differs, and has not copied it again";
                 case CATCH_UP, BEHIND, LIVE -> "";
             };
+            boolean isTimeValid = false;
             try {
                 if (problem.isEmpty()) {
                     held = new Canaries(primaries, record).check();
-                    if (metadata.read(CopyMetadata.Field.EVICTED) != null) {
-                        new EvictionDetector(primaries, metadata).check();
+                    EvictionDetector evictions = new EvictionDetector(primaries, metadata);
+                    if (metadata.read(CopyMetadata.Field.EVICTED) != null) { // or the check would write it
+                        evictions.check();
                     }
+                    // After a restart, a server may lack writes that the stored time claims. A key-by-key copy has no
+                    // offsets that would show this, and does not wait for replicas.
+                    isTimeValid = record.isKeywise() ? evictions.knowsAllPrimaries() : held.offset() == record.offset();
                 }
             } catch (DivergenceException e) {
                 problem = String.valueOf(e.getMessage());
             }
-            // A server that has restarted from an old file lacks writes that the stored time claims.
-            boolean isTimeValid = problem.isEmpty() && held.offset() == record.offset();
             shards.add(new Shard(SlotRange.of(slots), isTimeValid ? metadata.readSyncedTime() : null, problem));
             uncovered.andNot(slots);
-            if (!problem.isEmpty() || held.phase() != Phase.LIVE) {
-                withGrace.or(slots.isEmpty() ? SlotSets.all() : slots); // a new shard may be importing any slot
-            }
+            isLive &= problem.isEmpty() && held.phase() == Phase.LIVE;
         }
         if (!uncovered.isEmpty()) {
             shards.add(new Shard(SlotRange.of(uncovered), null, UNFINISHED));
-            withGrace.or(uncovered);
         }
         shards.sort(Comparator.comparingInt(
                 shard -> shard.slots().isEmpty() ? -1 : shard.slots().get(0).first()));
-        return new StandbyState(shards, withGrace);
+        return new StandbyState(shards, isLive && uncovered.isEmpty() ? Pending.CLEANUP : Pending.EXPIRY_TIMES);
     }
 
     /** A key-by-key copy has one record for all slots of a process. */
@@ -120,11 +126,11 @@ record StandbyState(List<Shard> shards, @Nullable BitSet slotsWithGrace) {
                 SHARDS_FIELD,
                 lines,
                 PENDING_FIELD,
-                slotsWithGrace == null ? "" : ShardRecord.formatRanges(SlotRange.of(slotsWithGrace)));
+                pending.name());
     }
 
     static RespCommand finishCommand(MetadataKeys keys) {
-        return RespCommand.of("HDEL", keys.promotionKey(), PENDING_FIELD);
+        return RespCommand.of("HSET", keys.promotionKey(), PENDING_FIELD, Pending.NONE.name());
     }
 
     /** What was stored with this mark; null if the mark is not that of a promotion. */
@@ -143,8 +149,7 @@ record StandbyState(List<Shard> shards, @Nullable BitSet slotsWithGrace) {
                             parts[1].isEmpty() ? null : Instant.parse(parts[1]),
                             parts[2]))
                     .toList();
-            String pending = text(fields, PENDING_FIELD);
-            return new StandbyState(shards, pending == null ? null : SlotRange.toSet(ShardRecord.parseRanges(pending)));
+            return new StandbyState(shards, Pending.valueOf(String.valueOf(text(fields, PENDING_FIELD))));
         } catch (RuntimeException e) {
             throw new OperatorNeededException(
                     "The target was promoted at " + mark.time() + ", but its key " + keys.promotionKey()

@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.psync.LiveDecision.Stage;
 import dev.lockstep.sync.internal.psync.LiveDecision.Step;
 import dev.lockstep.sync.internal.sink.CopyContext;
@@ -76,6 +77,7 @@ final class CatchUp implements StreamApplier.Inspector {
     private @Nullable Set<DatabaseKey> keysWithGrace;
 
     private long lastWriteNanos;
+    private boolean hasRestoredWhileSilent;
     private boolean hasWarnedOfRepairs;
     private @Nullable PagedTask restoreTask;
     private Stage stage = Stage.DELAYING;
@@ -143,6 +145,7 @@ final class CatchUp implements StreamApplier.Inspector {
     /** Must precede each write that may have grace. */
     private void beforeWrite() throws RetryLaterException, InterruptedException {
         lastWriteNanos = context.nowNanos();
+        hasRestoredWhileSilent = false;
         if (stage == Stage.DELAYING) {
             restoreTask = null; // the source is back
         }
@@ -210,22 +213,32 @@ final class CatchUp implements StreamApplier.Inspector {
             if (!hasMore) {
                 restoreTask = null;
                 expiringKeys.close();
-                keysWithGrace = new HashSet<>();
                 if (stage == Stage.RESTORING) {
+                    keysWithGrace = new HashSet<>();
                     transitionTo(Stage.REPAIRING);
                 } else {
-                    recordWriter.writePhase(ShardRecord.Phase.LIVE); // spares a promotion the scan for grace
-                    LOG.warn(
-                            "Source shard {} sends nothing. Its keys in the target have their true expiry times again",
-                            session.shardNumber());
+                    onRestoredWhileSilent();
                 }
             }
         }
     }
 
+    private void onRestoredWhileSilent() throws RetryLaterException, InterruptedException {
+        hasRestoredWhileSilent = true;
+        // A scan of the shard's slots misses the keys of a slot that the shard is importing.
+        if (keysWithGrace != null || session.slots().get().equals(SlotSets.all())) {
+            keysWithGrace = new HashSet<>();
+            recordWriter.writePhase(ShardRecord.Phase.LIVE); // spares a promotion its scan
+        }
+        LOG.warn(
+                "Source shard {} sends nothing. Its keys in the target have their true expiry times again",
+                session.shardNumber());
+    }
+
     /** Restarts the restoring of true expiry times, because a slot migration or a SWAPDB has moved keys with grace. */
     void restoreTimesAgain() {
         keysWithGrace = null;
+        hasRestoredWhileSilent = false;
         expiringKeys.close();
         transitionTo(Stage.DELAYING);
         restoreTask = null;
@@ -262,6 +275,7 @@ final class CatchUp implements StreamApplier.Inspector {
     private boolean mayKeepGraceForever(boolean hasStreamEnded) {
         return stage == Stage.DELAYING
                 && recordWriter.phase() == ShardRecord.Phase.BEHIND
+                && !hasRestoredWhileSilent
                 && (hasStreamEnded
                         || (context.nowNanos() - lastWriteNanos > SOURCE_SILENCE.toNanos() && isSourceSilent()));
     }

@@ -190,14 +190,17 @@ final class ShardCopy extends CopyThread {
     }
 
     SourceCopier.Backlog backlog() {
+        Generation generation = receiver.activeGeneration();
+        if (generation == null) {
+            return new SourceCopier.Backlog(false, false, 0, 0);
+        }
         boolean drained = isDrained && receiver.isSuspended();
-        long endOffset = receiver.endOffset();
+        long endOffset = generation.endOffset();
         // A drained spool may still end with a part of a command, which can never be applied.
-        return new SourceCopier.Backlog(
-                drained,
-                drained ? 0 : progress.unprocessedBytes(endOffset),
-                endOffset,
-                progress.progressCounter() + progress.unitCount());
+        long bytes = drained
+                ? 0
+                : endOffset - progress.streamOffset(generation.origin().offset());
+        return new SourceCopier.Backlog(drained, progress.isAdvancing(), Math.max(0, bytes), endOffset);
     }
 
     /** Reports why this copy, which has been stopped, is not restarted yet. */

@@ -192,10 +192,10 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
         return source.isSuspended();
     }
 
-    /** The offset up to which the stream in use has been received; 0 before there is one. */
-    long endOffset() {
-        Generation current = activeGeneration;
-        return current == null ? 0 : current.endOffset();
+    /** Null before the first {@link #activate}. */
+    @Nullable
+    Generation activeGeneration() {
+        return activeGeneration;
     }
 
     /** Whether nothing arrives because the spool cannot take it. */

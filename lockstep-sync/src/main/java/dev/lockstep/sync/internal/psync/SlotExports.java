@@ -29,6 +29,7 @@ final class SlotExports {
     private static final long MIN_QUERY_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(25);
     private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(30);
     private static final long POLL_MILLIS = 10;
+    private static final long SOURCE_RETRY_MILLIS = 200;
 
     private final CopySession session;
     private final Generation generation;
@@ -86,11 +87,11 @@ final class SlotExports {
             return false;
         }
         int slot = unit.command(0).slot(1);
-        if (coverage.holder(slot) != session.shardNumber() || (session.source().isSuspended() && !mayHaveLeft(slot))) {
+        if (coverage.holder(slot) != session.shardNumber()) {
             return false;
         }
-        Ownership current = ownershipAfter(unit);
-        if (current.view.owned().get(slot)) {
+        Ownership current = awaitOwnership(unit, slot);
+        if (current == null || current.view.owned().get(slot)) {
             return false;
         }
         ImportedKeys imported = findImport(current, slot);
@@ -112,7 +113,23 @@ final class SlotExports {
         return !imported.isComplete();
     }
 
-    /** Decides without the source, which is usually gone when the target is promoted. */
+    /**
+     * Waits for the shard's primary, since a new session would not know which keys have grace. Returns null if the target is being promoted,
+     * and nothing suggests that the slot has left.
+     */
+    private @Nullable Ownership awaitOwnership(ReplicationUnit unit, int slot)
+            throws RetryLaterException, InterruptedException {
+        while (!session.source().isSuspended() || mayHaveLeft(slot)) {
+            try {
+                return ownershipAfter(unit);
+            } catch (RetryLaterException e) {
+                callbacks.onWaiting();
+                Thread.sleep(SOURCE_RETRY_MILLIS);
+            }
+        }
+        return null;
+    }
+
     private boolean mayHaveLeft(int slot) throws RetryLaterException, InterruptedException {
         for (int other : coverage.shardNames().keySet()) {
             if (other != session.shardNumber() && coverage.importLog(other).hasImportOf(slot)) {

@@ -307,6 +307,11 @@ final class SlotTakeover {
         } finally {
             lastReconcileNanos = nanoClock.getAsLong();
         }
+        return reconcile(views, streamOffset);
+    }
+
+    private boolean reconcile(MovedSlotDecision.Views views, long streamOffset)
+            throws RetryLaterException, InterruptedException {
         SourceNodes.SlotsAtPosition latest = Objects.requireNonNull(latestOwnView);
         SourceNodes.SlotsAtPosition awaited =
                 pendingOwnView == null || latest.position().offset() <= streamOffset ? latest : pendingOwnView;
@@ -389,7 +394,7 @@ final class SlotTakeover {
      * @throws SlotsMovedException if it owns other slots than its stream covers
      */
     void checkSlotsStable() throws RetryLaterException, InterruptedException {
-        reconcile(Long.MAX_VALUE);
+        reconcile(readViews(Set.of()), Long.MAX_VALUE);
         SlotView ownView = readOwnView();
         if (!ownView.isStable() || nodes.isImportingAtomically(coverage.shardName(shardNumber))) {
             throw new RetryLaterException("slots of source shard " + coverage.shardName(shardNumber)

@@ -165,6 +165,7 @@ final class StreamFollower {
         // Whether this shard's stream covers exactly the slots that the shard owns, with no import in progress.
         boolean slotsSettled = migrations == null;
         boolean lossGuardArmed = false;
+        boolean wasDrained = false;
         // These measure how long an offset takes from received to applied, and from applied to repaired.
         ApplyDelayTracker applyDelay = new ApplyDelayTracker(generation.endOffset(), context::nowNanos);
         ApplyDelayTracker repairDelay =
@@ -262,8 +263,13 @@ final class StreamFollower {
                                 applier.databaseAt(durable.offset())));
                 generation.release(durable.offset());
             }
-            owner.setDrained(
-                    hasStreamEnded && durable.offset() == applier.appliedOffset() && !catchUp.isRestoringKnownKeys());
+            boolean isDrained =
+                    hasStreamEnded && durable.offset() == applier.appliedOffset() && !catchUp.isRestoringKnownKeys();
+            if (isDrained && !wasDrained) {
+                writeSyncedAt(suspectKeys.consistentOffset()); // an idle source moves its offset only every 10 s
+            }
+            wasDrained = isDrained;
+            owner.setDrained(isDrained);
         }
     }
 

@@ -83,6 +83,11 @@ public final class EvictionDetector {
         watching = true;
     }
 
+    /** After {@link #check}: whether each primary is a server process that was one when the full copy began. */
+    public boolean knowsAllPrimaries() throws RetryLaterException, InterruptedException {
+        return primaries.readFacts().stream().allMatch(server -> baselineByRunId.containsKey(server.text("run_id")));
+    }
+
     /** As {@link #check}, once a second, without waiting. */
     public void poll(long nowNanos) {
         if (watching && pendingInfo.isEmpty() && nowNanos - lastPollNanos >= POLL_NANOS) {

@@ -186,7 +186,11 @@ public final class TargetLease {
         if (rejection != null) {
             String holder =
                     node.callOrError("GET", metadataKeys.leaseOwnerKey()).string();
-            lostReason = holder != null && holder.contains(PROMOTION_LABEL)
+            boolean isPromoting = holder != null && holder.contains(PROMOTION_LABEL);
+            if (isPromoting && options.promotes) {
+                throw new RetryLaterException("the " + holder + " promotes it too");
+            }
+            lostReason = isPromoting
                     ? "The copy has ended, because cut-over --source-lost promotes the target: " + holder
                             + ". Remove this sync from its supervisor"
                     : rejection;
