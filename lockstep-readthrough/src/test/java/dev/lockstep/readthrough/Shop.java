@@ -48,13 +48,18 @@ final class Shop implements AutoCloseable {
 
     /** @param specs one for each program */
     Shop(TestDatabase database, String uri, List<CacheSpec<Long>> specs) throws SQLException {
+        this(database, Collections.nCopies(specs.size(), uri), specs);
+    }
+
+    /** @param uris one for each program */
+    Shop(TestDatabase database, List<String> uris, List<CacheSpec<Long>> specs) throws SQLException {
         this.database = database;
         database.run("drop table if exists item", "create table item (id int primary key, version bigint)");
         for (int id = 0; id < ROWS; id++) {
             database.run("insert into item values (" + id + ", 0)");
         }
         for (CacheSpec<Long> spec : specs) {
-            Lockstep redis = Lockstep.connect(uri);
+            Lockstep redis = Lockstep.connect(uris.get(clients.size()));
             clients.add(redis);
             HikariDataSource pool = database.pool(12);
             pools.add(pool);

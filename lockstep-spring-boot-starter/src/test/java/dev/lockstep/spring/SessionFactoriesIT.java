@@ -199,6 +199,25 @@ class SessionFactoriesIT {
         assertThat(rollbacks()).isEqualTo(rollbacks + 1);
     }
 
+    /** As after the promotion of a standby: the two groups have the same name, and other addresses. */
+    @Test
+    void aTokenOfAnotherSiteReportsNothingAndTheNextWriteRenewsIt() {
+        Pod atB = pods.get("loginsOnly");
+        String value = "" + ++values;
+        atB.write(null, "logins", value);
+        String ofA = pods.get("front").write(null, "carts", "lost");
+        long rollbacks = rollbacks();
+        long replicaReads = atB.lockstep("logins").stats().replicaReads();
+
+        assertThat(atB.read(ofA, "logins")).isEqualTo(value);
+
+        assertThat(atB.lockstep("logins").stats().replicaReads()).isEqualTo(replicaReads);
+        String renewed = atB.write(ofA, "logins", "next");
+        assertThat(atB.read(renewed, "logins")).isEqualTo("next");
+        atB.awaitReplicas(renewed, "logins");
+        assertThat(rollbacks()).isEqualTo(rollbacks);
+    }
+
     private long rollbacks() {
         return pods.values().stream()
                 .flatMap(pod -> pod.factories.values().stream())
