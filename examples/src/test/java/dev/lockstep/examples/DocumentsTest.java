@@ -163,6 +163,7 @@ class DocumentsTest {
                 "docs/follow",
                 "docs/operate",
                 "docs/migrate",
+                "docs/standby",
                 "docs/install",
                 "docs/try",
                 "docs/walk-through",

@@ -96,7 +96,7 @@ class MigrationGuideIT {
     }
 
     /** The URI of the user that docs/permissions.md gives the source (0) or the target (1). */
-    private static String asMover(LocalDeployment servers, int side) throws IOException {
+    static String asMover(LocalDeployment servers, int side) throws IOException {
         String[] user = Files.readAllLines(Path.of("../docs/permissions.md")).stream()
                 .filter(line -> line.startsWith("ACL SETUSER mover "))
                 .toList()
@@ -231,7 +231,7 @@ class MigrationGuideIT {
     }
 
     /** A command on a thread of its own. */
-    private static final class Running implements AutoCloseable {
+    static final class Running implements AutoCloseable {
         private final StringWriter output = new StringWriter();
         private final FutureTask<Integer> code;
         private final Thread thread;
