@@ -175,6 +175,7 @@ final class StreamFollower {
             if (catchUp.isLive() && !lossGuardArmed) {
                 session.armLossGuard();
                 lossGuardArmed = true;
+                writeSyncedAt(Math.min(durable.offset(), suspectKeys.consistentOffset()));
             }
             Latencies latencies = session.latencies();
             session.progress().setMaxLiveLag(LiveDecision.maxLiveLagMillis(latencies));

@@ -84,7 +84,7 @@ public record CutOverMark(KeySelection selection, Instant time, String copyName,
                 .max(Comparator.comparing(CutOverMark::time))
                 .map(mark -> "A cut-over ended the copy from " + mark.source + " to this target at " + mark.time
                         + ", so the application may be using the target, and a copy would overwrite what it has"
-                        + " written there. Nothing was changed. Remove this sync from its supervisor. If the target is"
+                        + " written there. Nothing was overwritten. Remove this sync from its supervisor. If the target is"
                         + " to be overwritten, add --overwrite-cut-over " + mark.time)
                 .orElse(null);
     }
