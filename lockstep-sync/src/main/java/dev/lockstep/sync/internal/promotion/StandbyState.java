@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.promotion;
 
-import dev.lockstep.sync.Member;
 import dev.lockstep.sync.PromotionResult.Shard;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.DivergenceException;
@@ -99,13 +98,14 @@ record StandbyState(List<Shard> shards, Pending pending) {
         if (!record.isKeywise()) {
             return SlotRange.toSet(record.slots());
         }
-        BitSet slots = SlotSets.all();
-        for (Member member : assignment == null ? List.<Member>of() : assignment.members()) {
-            if (!member.owns(record.shardNumber())) {
-                slots.andNot(assignment.slotsOf(member));
-            }
+        if (assignment == null) {
+            return SlotSets.all();
         }
-        return slots;
+        return assignment.members().stream()
+                .filter(member -> member.owns(record.shardNumber()))
+                .map(assignment::slotsOf)
+                .findFirst()
+                .orElseGet(BitSet::new);
     }
 
     boolean isComplete() {

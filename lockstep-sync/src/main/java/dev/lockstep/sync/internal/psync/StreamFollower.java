@@ -202,9 +202,9 @@ final class StreamFollower {
                 migrations.publishProgress();
                 // reconcile() takes over the slots that have moved to this shard, and returns whether the slots are
                 // settled.
-                slotsSettled = !isSuspended && migrations.takeover().isReconcileDue(RECONCILE_INTERVAL_NANOS)
-                        ? migrations.reconcile()
-                        : slotsSettled;
+                if (!isSuspended && migrations.takeover().isReconcileDue(RECONCILE_INTERVAL_NANOS)) {
+                    slotsSettled = migrations.reconcile();
+                }
             }
             suspectKeys.setAppliedOffset(applier.appliedOffset());
             long lagMillis = session.progress()
