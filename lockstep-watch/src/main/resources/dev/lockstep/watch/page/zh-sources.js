@@ -525,6 +525,8 @@ no snapshot has begun to arrive within {} s{}
     {1} 秒内没有开始收到快照{2}
 the source began a new full copy
     源端重新开始了全量同步
+the target is being promoted
+    目标端正在被提升
 the copy differs: {}
     数据不一致：{1}
 it is being stopped
