@@ -1,5 +1,7 @@
 package dev.lockstep.drill.internal.network;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.lockstep.local.LocalProcess;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -127,6 +129,15 @@ final class Host {
         command.addAll(JAVA);
         command.addAll(arguments);
         return LocalProcess.start(unusedFolder -> inNamespace(command));
+    }
+
+    /** What the host's processes have printed so far. */
+    String output() {
+        try {
+            return Files.exists(log) ? new String(Files.readAllBytes(log), UTF_8) : "";
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     Path write(String file, String content) {

@@ -415,13 +415,13 @@ final class NetworkDrill {
         return System.nanoTime() - testbed.originNanos;
     }
 
-    private static void require(boolean condition, String otherwise) {
+    static void require(boolean condition, String otherwise) {
         if (!condition) {
             throw new AssertionError(otherwise);
         }
     }
 
-    private static void say(String line) {
+    static void say(String line) {
         System.out.println(LocalTime.now().truncatedTo(ChronoUnit.MILLIS) + " " + line);
     }
 }

@@ -31,18 +31,34 @@ final class Server {
 
     /** Starts Redis without data. */
     Server start(@Nullable Server primary) throws InterruptedException {
+        return startWith(primary == null ? "" : "replicaof " + primary.host.dnsName() + " 6379\n");
+    }
+
+    /** @param settings further lines of redis.conf */
+    Server startWith(String settings) throws InterruptedException {
         host.write(
                 "redis.conf",
-                ports(6379)
-                        + """
+                ports(6379) + """
                 save ""
                 dbfilename %d.rdb
                 repl-diskless-sync-delay 0
                 requirepass %2$s
                 masterauth %2$s
                 replica-announce-ip %3$s
-                """.formatted(System.nanoTime(), Network.PASSWORD, host.dnsName())
-                        + (primary == null ? "" : "replicaof " + primary.host.dnsName() + " 6379\n"));
+                """.formatted(System.nanoTime(), Network.PASSWORD, host.dnsName()) + settings);
+        return startRedis();
+    }
+
+    /** Boots the host after a power loss, with the files that it had. */
+    void reboot() throws InterruptedException {
+        host.powerOn();
+        startRedis();
+        if (Files.exists(host.folder.resolve("sentinel.conf"))) {
+            host.start(List.of("redis-server", "sentinel.conf", "--sentinel"));
+        }
+    }
+
+    private Server startRedis() throws InterruptedException {
         host.start(List.of("redis-server", "redis.conf"));
         Network.WAITER.await(() -> connect().isOpen(), Network.START_TIMEOUT, "Redis starts on " + host);
         return this;
