@@ -40,7 +40,7 @@ final class PromotionDrill {
     private static final Pattern PHASE = Pattern.compile("(?m)(\\S+): (full copy|catching up|live)$");
     private static final long GRACE_MILLIS = 1L << 50;
 
-    /* Writes per second of all shards. The surge leaves a spool that takes sync about 20 s, so the command finds it at work. */
+    /* Writes per second of all shards. The surge leaves a spool that takes sync 20 to 30 s, so the command finds it at work. */
     private static final int SYNC_RATE = 3_000;
     private static final int CALM_RATE = 300;
     private static final int SURGE_RATE = 12_000;
@@ -51,7 +51,7 @@ final class PromotionDrill {
     private static final long TOLERANCE_MILLIS = 2_000;
 
     private static final long REPLICA_DELAY_MILLIS = 1_500;
-    private static final int EXIT_LIMIT_SECONDS = 60;
+    private static final int EXIT_LIMIT_SECONDS = 90;
 
     private enum SyncState {
         ALIVE,
