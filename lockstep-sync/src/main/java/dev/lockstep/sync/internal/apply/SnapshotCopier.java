@@ -166,14 +166,13 @@ public final class SnapshotCopier {
         largeValueLocks = shared;
     }
 
-    /** Call it if the target may hold keys of the snapshot, so that their old values are freed in the background. */
-    public void expectExistingKeys() throws RetryLaterException, InterruptedException {
-        unlinksFirst = largeValues.optionalCommands().unlinksBeforeOverwrite();
-    }
-
-    /** Call it if the target holds no key of the snapshot, so that one command may write more keys. */
-    public void expectEmptyTarget() {
-        mayOverwrite = false;
+    /**
+     * Says whether the target may hold keys of the snapshot. If so, their old values are freed in the background. If not, one command may
+     * write more keys.
+     */
+    public void setMayOverwrite(boolean overwrites) throws RetryLaterException, InterruptedException {
+        mayOverwrite = overwrites;
+        unlinksFirst = overwrites && largeValues.optionalCommands().unlinksBeforeOverwrite();
     }
 
     public void setAdmission(WriteAdmission newAdmission) {

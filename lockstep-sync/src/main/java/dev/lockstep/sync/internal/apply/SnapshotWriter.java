@@ -187,7 +187,7 @@ public final class SnapshotWriter {
     private void flushIfFull() throws RetryLaterException, InterruptedException {
         if (openBatch != null) {
             int bytes = openBatch.sizeBytes();
-            if (bytes >= flushThresholdBytes || primary.fillsBurst(++openBatchKeys, bytes)) {
+            if (bytes >= flushThresholdBytes || primary.reachesRateLimit(++openBatchKeys, bytes)) {
                 flush();
             }
         }

@@ -128,11 +128,7 @@ final class ShardFullCopy implements AutoCloseable {
         boolean isTargetEmpty =
                 (preexisting != null && preexisting.isComplete()) ? preexisting.isEmpty() : sweep.isKnownEmpty();
         copier.setLargeValueLocks(context::largeValueLock);
-        if (isTargetEmpty) {
-            copier.expectEmptyTarget();
-        } else {
-            copier.expectExistingKeys();
-        }
+        copier.setMayOverwrite(!isTargetEmpty);
         // List the expiring keys only if exactly the shard's current slots are copied. A source that is not a cluster
         // (ownSlots is null) needs no list: one scan of the target finds its expiring keys.
         listsExpiringKeys = session.slots().get().equals(ownSlots);

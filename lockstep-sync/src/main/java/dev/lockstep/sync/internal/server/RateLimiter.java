@@ -35,7 +35,7 @@ public final class RateLimiter {
     }
 
     /** How many permits become available in a tenth of a second, at least one; {@code Long.MAX_VALUE} if there is no limit. */
-    public long permitsPerBurst() {
+    public long maxBatchSize() {
         return perSecond == 0 ? Long.MAX_VALUE : Math.max(1, perSecond / BURSTS_PER_SECOND);
     }
 

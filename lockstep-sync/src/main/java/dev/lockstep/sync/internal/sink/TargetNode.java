@@ -176,9 +176,9 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     }
 
     /** Whether a batch of this size should be sent, so that a rate limit does not cause long pauses and large bursts. */
-    public boolean fillsBurst(int keys, int bytes) {
-        return keys >= throttle.keys().permitsPerBurst()
-                || bytes >= throttle.bytes().permitsPerBurst();
+    public boolean reachesRateLimit(int keys, int bytes) {
+        return keys >= throttle.keys().maxBatchSize()
+                || bytes >= throttle.bytes().maxBatchSize();
     }
 
     /** Waits until the rate limit allows this many more keys or commands. */
