@@ -91,7 +91,6 @@ class StandbyGuideIT {
         onEveryNode(a, "ACL SETUSER app on >app ~* +@all");
         linesUnder("Keep applications away from A", "((?:ACL|CLIENT) .+)").forEach(line -> onEveryNode(a, line));
         assertThatThrownBy(() -> a.primary(0).command("AUTH", "app", "app")).hasMessageContaining("WRONGPASS");
-        assertThatThrownBy(() -> a.primary(0).command("SET", LOST, "2")).hasMessageContaining("NOPERM");
 
         List<String[]> steps = commandsUnder("Save what only A has");
         run(steps.get(0), 0);
@@ -105,7 +104,7 @@ class StandbyGuideIT {
         List<String[]> steps = commandsUnder("Go back to A");
         try (Running copy = new Running(steps.get(0))) {
             awaitEqual(copy);
-            onEveryNode(a, "ACL SETUSER default +@all");
+            onEveryNode(a, "ACL SETUSER app on");
             run(steps.get(1), 0);
             assertThat(copy.end()).as(copy.toString()).isZero();
         }

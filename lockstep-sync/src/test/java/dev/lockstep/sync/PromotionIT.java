@@ -77,9 +77,9 @@ class PromotionIT {
     }
 
     private static boolean hasGrace(LocalDeployment target) {
-        return target.primaries().stream()
-                .anyMatch(server -> ((List<?>) server.command("KEYS", "session:*"))
-                        .stream().anyMatch(key -> (Long) server.command("PTTL", String.valueOf(key)) > 1L << 49));
+        String script = "for _, key in ipairs(redis.call('KEYS', 'session:*')) do"
+                + " if redis.call('PTTL', key) > 2^49 then return 1 end end return 0";
+        return Long.valueOf(1).equals(target.primary().command("EVAL", script, "0"));
     }
 
     private static long scans(LocalDeployment target) {
@@ -91,7 +91,7 @@ class PromotionIT {
     private static void awaitEnd(Sync sync) {
         await().atMost(BOUND)
                 .untilAsserted(() -> assertThatThrownBy(() -> sync.awaitOrderedCutOver(Duration.ZERO))
-                        .hasMessageContaining("Remove this sync from its supervisor"));
+                        .hasMessageContaining("cut-over --source-lost has ended this copy"));
     }
 
     /** Leaves a stopped copy that has lagged, so that its expiry times have grace. */
@@ -142,7 +142,7 @@ class PromotionIT {
                     .usingRecursiveComparison()
                     .ignoringFields("warnings")
                     .isEqualTo(result);
-            assertThat(repeated.warnings()).singleElement().asString().contains("was promoted before");
+            assertThat(repeated.warnings()).singleElement().asString().contains("an earlier promotion");
             assertThatThrownBy(settings::start).hasMessageContaining("--overwrite-cut-over " + result.promotedAt());
             await().atMost(BOUND)
                     .untilAsserted(() ->
@@ -205,17 +205,34 @@ class PromotionIT {
         }
     }
 
+    @Tag("long")
+    @Test
+    void aNewCopyWaitsOutThePauseOfItsTarget() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            Copies.fill(source, "key:", 10, 10);
+            Deployment impatient =
+                    at(target).toBuilder().timeout(Duration.ofSeconds(4)).build();
+            target.primary().command("CLIENT", "PAUSE", "10000", "WRITE");
+
+            Copies.inStep(Sync.from(at(source)).to(impatient).spool(spool), BOUND)
+                    .close();
+
+            assertThat(Copies.count(target, "key:")).isEqualTo(10);
+        }
+    }
+
     @Test
     void aStoredReportStaysReadable() throws InterruptedException {
         try (LocalDeployment target = LocalRedis.standalone().start()) {
-            target.primary().command("HSET", MARKS, "everything", "2027-01-05T03:00:00Z  10.0.0.1:7000");
-            String shards = "0-99,200-16383 2027-01-05T02:59:01.250Z \n100-199  the full copy has not finished";
+            target.primary().command("HSET", MARKS, "everything", "2020-01-05T03:00:00Z  10.0.0.1:7000");
+            String shards = "0-99,200-16383 2020-01-05T02:59:01.250Z \n100-199  the full copy has not finished";
             target.primary()
                     .command(
                             "HSET",
                             REPORT,
                             "time",
-                            "2027-01-05T03:00:00Z",
+                            "2020-01-05T03:00:00Z",
                             "shards",
                             shards,
                             "pending",
@@ -230,17 +247,21 @@ class PromotionIT {
 
             PromotionResult result = run(Promotion.of(at(target)));
 
-            assertThat(result.promotedAt()).isEqualTo("2027-01-05T03:00:00Z");
+            assertThat(result.promotedAt()).isEqualTo("2020-01-05T03:00:00Z");
             assertThat(result.shards())
                     .containsExactly(
                             new PromotionResult.Shard(
                                     List.of(new SlotRange(0, 99), new SlotRange(200, 16_383)),
-                                    Instant.parse("2027-01-05T02:59:01.250Z"),
+                                    Instant.parse("2020-01-05T02:59:01.250Z"),
                                     ""),
                             new PromotionResult.Shard(
                                     List.of(new SlotRange(100, 199)), null, "the full copy has not finished"));
             assertThat((Long) target.primary().command("PTTL", "{" + SlotTags.of(100) + "}"))
                     .isBetween(1L, Long.parseLong(EXPIRY));
+            assertThat(run(Promotion.of(at(target))).refusals())
+                    .singleElement()
+                    .asString()
+                    .contains("is no standby");
         }
     }
 
@@ -415,6 +436,7 @@ class PromotionIT {
 
             PromotionResult refused = run(promotion);
             assertThat(refused.refusals()).singleElement().asString().contains("--accept-incomplete");
+            assertThat(refused.source()).endsWith(":" + source.primary().port());
             assertThat(refused.shards())
                     .containsExactly(
                             new PromotionResult.Shard(List.of(SlotRange.ALL), null, "the full copy has not finished"));
@@ -422,6 +444,41 @@ class PromotionIT {
 
             assertThat(run(promotion.acceptIncomplete(true)).isPromoted()).isTrue();
             assertThat(hasGrace(target)).isFalse();
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void aFullTargetIsRefusedWhileTheCopyKeepsItsSpool() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                Sync sync = takingOrders(Copies.inStep(Copies.slow(source, target, spool), BOUND), source, target)) {
+            target.primary().command("CONFIG", "SET", "maxmemory", "5mb");
+            Copies.fill(source, "key:", 1_000, 10_000);
+            Copies.awaitTrouble(sync, BOUND, "OOM");
+            source.primary().kill();
+            Promotion promotion = Promotion.of(at(target)).acceptIncomplete(true);
+
+            assertThat(run(promotion).refusals()).singleElement().asString().contains("maxmemory");
+
+            target.primary().command("CONFIG", "SET", "maxmemory", "0");
+            assertThat(run(promotion).isPromoted()).isTrue();
+            assertThat(Copies.count(target, "key:")).isEqualTo(1_000);
+        }
+    }
+
+    @Test
+    void aTargetThatHasEvictedTheRecordsIsIncomplete() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            SyncSettings settings = Copies.slow(source, target, spool);
+            Copies.inStep(settings, BOUND).close();
+            target.primary().command("DEL", MetadataKeys.UNNAMED.recordsKey());
+            Promotion promotion = Promotion.of(at(target));
+
+            assertThat(run(promotion).refusals()).singleElement().asString().contains("--accept-incomplete");
+            assertThat(run(promotion.acceptIncomplete(true)).isPromoted()).isTrue();
+            assertThatThrownBy(settings::start).hasMessageContaining("--overwrite-cut-over");
         }
     }
 
@@ -455,8 +512,9 @@ class PromotionIT {
                 stopWhileLagging(ofShop, shop, target);
                 assertThatThrownBy(() -> run(Promotion.of(at(target)))).hasMessageContaining("[blog, shop]");
 
-                Instant time = Objects.requireNonNull(
-                        run(Promotion.of(at(target)).copyName("shop")).promotedAt());
+                PromotionResult result = run(Promotion.of(at(target)).copyName("shop"));
+                Instant time = Objects.requireNonNull(result.promotedAt());
+                assertThat(result.warnings()).singleElement().asString().contains("include=session:");
 
                 assertThat(hasGrace(target)).isFalse();
                 assertThatThrownBy(ofShop::start).hasMessageContaining("--overwrite-cut-over");

@@ -11,6 +11,7 @@ import dev.lockstep.sync.OrderedCutOver;
 import dev.lockstep.sync.Promotion;
 import dev.lockstep.topology.Deployment;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -174,11 +175,15 @@ public final class CutOverCommand implements Callable<Integer> {
                         .dryRun(dryRun)
                         .acceptIncomplete(acceptIncomplete)
                         .ignoreLiveSource(ignoreLiveSource));
-        return StopSignal.run(ExitCode.INTERRUPTED, () -> {
+        Callable<ExitCode> task = () -> {
             PromotionFacts facts = PromotionFacts.of(to, promotion.run(output::progress));
-            output.result(facts, stdout -> facts.print(stdout, checkpointKey()));
+            output.result(facts, stdout -> facts.print(stdout, checkpointKey(), Instant.now()));
             return facts.exitCode();
-        });
+        };
+        return StopSignal.run(
+                ExitCode.INTERRUPTED,
+                task,
+                () -> output.progress("Stopped. Do not switch the application before you have run the command again."));
     }
 
     /** The name of sync's key for slot 0, with which the names of its other keys in that slot begin. */

@@ -54,7 +54,7 @@ record CutOverFacts(
         verification.print(output);
         output.line("");
         if (cutOver) {
-            output.line("The copy has ended. Point the application to " + to + " now.");
+            output.line("The copy has ended. Point the application to " + withoutLogin(to) + " now.");
             output.line(
                     heldMillis == 0
                             ? "The source is not paused. What a client writes there from now on does not reach the target."
@@ -65,6 +65,11 @@ record CutOverFacts(
             output.line("No cut-over: the source takes writes again (it took none for " + formatMillis(pausedMillis)
                     + "). The copy is unchanged, and " + adviceAfterFailure + ".");
         }
+    }
+
+    /** The application has its own user. */
+    static String withoutLogin(String uri) {
+        return uri.replaceFirst("://[^/?#]*@", "://");
     }
 
     private static String formatMillis(long millis) {

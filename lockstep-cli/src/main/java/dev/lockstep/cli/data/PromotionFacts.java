@@ -5,6 +5,7 @@ import dev.lockstep.cli.shared.Output;
 import dev.lockstep.sync.PromotionResult;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.SlotRange;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
@@ -25,15 +26,15 @@ record PromotionFacts(
 
     record Shard(String slots, boolean complete, @Nullable Instant syncedUntil, String problem) {
 
-        private String describe() {
-            String label = slots.equals(SlotRange.ALL.brief()) ? "All keys: " : "Slots " + slots + ": ";
+        private String describe(Instant now) {
+            String label = slots.equals(SlotRange.ALL.brief()) ? "All slots: " : "Slots " + slots + ": ";
             if (!complete) {
                 return (slots.isEmpty() ? "A new shard: " : label) + "incomplete, because " + problem + ".";
             }
             return label
                     + (syncedUntil == null
                             ? "the full copy has finished. It is not known up to when the target has the later writes."
-                            : "the target has every write before " + syncedUntil + ".");
+                            : "the target has every write before " + withAge(syncedUntil, now) + ".");
         }
     }
 
@@ -57,14 +58,19 @@ record PromotionFacts(
                 result.warnings());
     }
 
+    private static String withAge(Instant time, Instant now) {
+        return time + " ("
+                + SyncText.formatSeconds(Math.max(0, Duration.between(time, now).toSeconds())) + " ago)";
+    }
+
     ExitCode exitCode() {
         return refusals.isEmpty() ? ExitCode.OK : ExitCode.FAILURE;
     }
 
     /** @param keyPrefix the prefix of the copy's own keys in the target */
-    void print(Output output, String keyPrefix) {
+    void print(Output output, String keyPrefix, Instant now) {
         output.line("The copy from " + from + ":");
-        shards.forEach(shard -> output.line("  " + shard.describe()));
+        shards.forEach(shard -> output.line("  " + shard.describe(now)));
         output.line(String.format(Locale.ROOT, "  Keys that awaited a repair: %,d.", keysAwaitingRepair)
                 + (keysAwaitingRepair == 0
                         ? ""
@@ -75,8 +81,9 @@ record PromotionFacts(
         output.line("");
         warnings.forEach(warning -> output.line("Warning: " + warning + "."));
         refusals.forEach(refusal -> output.line("Refused: " + refusal + "."));
-        if (promoted) {
-            output.line("The target was promoted at " + promotedAt + ". Point the application to " + to + " now.");
+        if (promotedAt != null) {
+            output.line("The target was promoted at " + withAge(promotedAt, now) + ". Point the application to "
+                    + CutOverFacts.withoutLogin(to) + " now.");
             output.line("If the source returns, it takes writes again. Keep the application away from it.");
         } else {
             output.line(

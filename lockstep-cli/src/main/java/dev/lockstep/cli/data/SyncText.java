@@ -109,7 +109,7 @@ final class SyncText {
         return millis == null ? "" : String.format(Locale.ROOT, "%.1f s", (double) millis / MILLIS_PER_SECOND);
     }
 
-    private static String formatSeconds(long seconds) {
+    static String formatSeconds(long seconds) {
         if (seconds < SECONDS_PER_MINUTE) {
             return seconds + " s";
         }

@@ -472,8 +472,16 @@ final class VerifyRun implements AutoCloseable {
         return suspect.kinds().stream()
                 .map(kind -> new Finding(
                         kind,
-                        "kept changing; differed last in its "
-                                + kind.name().toLowerCase(Locale.ROOT).replace('_', ' ')))
+                        "kept changing; "
+                                + switch (kind) {
+                                    case MISSING -> "last it was missing in the target";
+                                    case EXTRA -> "last it was only in the target";
+                                    default ->
+                                        "differed last in its "
+                                                + kind.name()
+                                                        .toLowerCase(Locale.ROOT)
+                                                        .replace('_', ' ');
+                                }))
                 .toList();
     }
 

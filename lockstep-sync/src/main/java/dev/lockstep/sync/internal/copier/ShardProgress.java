@@ -302,9 +302,11 @@ public final class ShardProgress {
         return millisSince(advancedNanos) < 1_000;
     }
 
-    /** The offset up to which the stream has been applied; during a full copy, that of the snapshot. */
-    public synchronized long streamOffset(long snapshotOffset) {
-        return phase == SyncProgress.Phase.FULL_COPY ? snapshotOffset : processedOffset;
+    /** How much of a snapshot and its stream, which has arrived from {@code startOffset} to {@code endOffset}, is not applied yet. */
+    public synchronized long unappliedBytes(long startOffset, long endOffset) {
+        return phase == SyncProgress.Phase.FULL_COPY
+                ? Math.max(0, snapshotTotal - snapshotBytes) + endOffset - startOffset
+                : Math.max(0, endOffset - processedOffset);
     }
 
     void onFatalFailure(RuntimeException reason) {

@@ -13,7 +13,7 @@ public interface SourceCopier extends AutoCloseable {
      *
      * @param isDrained whether reception is suspended, and the target and its replicas have all that the spool held
      * @param isAdvancing whether the copy has just got further than ever before
-     * @param bytes of the replication stream
+     * @param bytes of the snapshot and the replication stream
      * @param receivedCounter changes while the stream arrives
      */
     record Backlog(boolean isDrained, boolean isAdvancing, long bytes, long receivedCounter) {

@@ -63,6 +63,7 @@ final class CopyStartup {
         // Throws if the source is itself a copy of the target, or another copy conflicts with this copy. The result
         // identifies the source.
         this.inspectedSource = preflight.checkOtherCopies();
+        preflight.awaitTargetUnpaused();
     }
 
     Result start() throws InterruptedException {

@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.copy;
 
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.CommandProbe;
 import dev.lockstep.sync.internal.server.CommandStats;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
@@ -40,15 +40,10 @@ final class ForeignPauseDetector {
         return new ForeignPauseDetector(pauses, countsPauses && (pauses == 0 || acceptsWrites(source, primary, slot)));
     }
 
-    /** A pause of writes also blocks PFCOUNT, which changes nothing if its key is missing. */
-    static RespCommand harmlessWrite(int slot) {
-        return RespCommand.of("PFCOUNT", MetadataKeys.UNNAMED.checkpointKey(slot) + ":none");
-    }
-
     private static boolean acceptsWrites(ServerAccess source, ServerConnection primary, int slot)
             throws InterruptedException {
         try (ServerConnection probe = source.probe(primary.node(), WRITE_PROBE_TIMEOUT)) {
-            return probe.callOrError(harmlessWrite(slot)) instanceof Reply.Count;
+            return probe.callOrError(CommandProbe.harmlessWrite(slot)) instanceof Reply.Count;
         } catch (RetryLaterException e) {
             return false;
         }

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.copy;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.CommandProbe;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
@@ -94,7 +95,7 @@ final class SourcePause implements AutoCloseable {
         void sendProbeWrite() {
             if (writeProbe != null) {
                 probeReply = writeProbe.send(
-                        ForeignPauseDetector.harmlessWrite(shard.slots().get(0).first()));
+                        CommandProbe.harmlessWrite(shard.slots().get(0).first()));
             }
         }
 

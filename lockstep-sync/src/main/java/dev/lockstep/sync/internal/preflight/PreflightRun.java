@@ -10,9 +10,12 @@ import dev.lockstep.sync.internal.failure.ErrorReplyException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.KeyMapping;
 import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.CommandProbe;
+import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.sink.CopyRecord;
 import dev.lockstep.sync.internal.sink.CutOverMark;
@@ -27,6 +30,10 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -45,6 +52,7 @@ public final class PreflightRun {
      * as in a running copy. The target is retried only while it replies LOADING or BUSY; otherwise the start fails, and may be tried again. */
 
     private static final Logger LOG = LoggerFactory.getLogger(PreflightRun.class);
+    private static final long PAUSE_PROBE_SECONDS = 2;
 
     private final CopyOptions options;
     private final ServerAccess source;
@@ -113,6 +121,32 @@ public final class PreflightRun {
                 new DeploymentFacts(sources, targets, target.isSharded(), DeploymentFacts.StoredCopy.NONE, null, -1),
                 options.selection));
         throwOrWarn(retryAtTarget(() -> checkMethodAndCutOver(method, sources)));
+    }
+
+    /** Waits while the target's writes are paused, as they are after it has been the source of a cut-over. */
+    public void awaitTargetUnpaused() throws InterruptedException {
+        retryAtTarget(() -> {
+            try (ServerConnection probe = target.probe(target.primaries().get(0))) {
+                CompletableFuture<Reply> reply = probe.send(CommandProbe.harmlessWrite(0));
+                for (int waits = 0; ; waits++) {
+                    try {
+                        return reply.get(PAUSE_PROBE_SECONDS, TimeUnit.SECONDS);
+                    } catch (ExecutionException e) {
+                        throw RetryLaterException.of(e);
+                    } catch (TimeoutException e) {
+                        Shard shard = target.shardOf(probe.node());
+                        if (shard == null || !ShardNodes.primary(shard).reachable()) {
+                            throw new RetryLaterException(probe.node() + " of the target does not answer");
+                        }
+                        if (waits == 0) {
+                            LOG.warn(
+                                    "sync waits until {} of the target takes writes. A cut-over pauses them for its --hold",
+                                    probe.node());
+                        }
+                    }
+                }
+            }
+        });
     }
 
     /** Checks what this copy method needs, and what the cut-over (the final switch to the target) needs if one is planned. */

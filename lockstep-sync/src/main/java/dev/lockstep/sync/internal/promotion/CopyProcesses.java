@@ -108,7 +108,7 @@ final class CopyProcesses implements AutoCloseable {
                 lastReportNanos = nanoClock.getAsLong();
                 progress.accept(String.format(
                         Locale.ROOT,
-                        "Waiting until sync has applied its spool: %,d bytes of writes are left ...",
+                        "Waiting until sync has applied its spool: %,d bytes are left ...",
                         unappliedBytes()));
             }
             Thread.sleep(POLL_MILLIS);

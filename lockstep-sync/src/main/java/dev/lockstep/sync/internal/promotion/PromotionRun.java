@@ -18,6 +18,7 @@ import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.sink.CopyRecord;
 import dev.lockstep.sync.internal.sink.CopyRegistry;
 import dev.lockstep.sync.internal.sink.CutOverMark;
+import dev.lockstep.sync.internal.sink.DeploymentIdentity;
 import dev.lockstep.sync.internal.sink.LeaseKeeper;
 import dev.lockstep.sync.internal.sink.MetadataCleanup;
 import dev.lockstep.sync.internal.sink.ReplicaWait;
@@ -26,12 +27,13 @@ import dev.lockstep.sync.internal.sink.TargetKeyScan;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.sync.internal.sink.TargetSweep;
+import dev.lockstep.topology.Deployment;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Objects;
+import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -46,6 +48,9 @@ public final class PromotionRun {
     private static final Duration TARGET_OUTAGE_TIMEOUT = Duration.ofMinutes(1);
     private static final long RETRY_MILLIS = 500;
     private static final Duration REPORT_INTERVAL = Duration.ofSeconds(5);
+
+    /** A later run is hardly a retry. The application may have gone back to the source, which the target does not show. */
+    private static final Duration REPEAT_WINDOW = Duration.ofHours(1);
 
     /** @param keys identifies the copy */
     public record Options(MetadataKeys keys, boolean isDryRun, boolean acceptsIncomplete, boolean ignoresLiveSource) {}
@@ -78,8 +83,7 @@ public final class PromotionRun {
             long attemptNanos = nanoClock.getAsLong();
             String problem;
             try (TargetNodes primaries = TargetNodes.openWithoutLease(newContext(KeySelection.ALL, false))) {
-                CopyRecord copy = new TargetStore(primaries).readCopyRecord();
-                return exists(copy) ? promote(primaries, copy) : resume(primaries);
+                return hasCopy(primaries) ? promote(primaries) : resume(primaries);
             } catch (RetryLaterException e) {
                 problem = String.valueOf(e.getMessage());
             } catch (OperatorNeededException e) {
@@ -103,25 +107,17 @@ public final class PromotionRun {
         }
     }
 
-    private PromotionResult promote(TargetNodes primaries, CopyRecord copy)
-            throws RetryLaterException, InterruptedException {
-        ServerConnection node = primaries.recordsConnection();
-        String source = describeSource(new CopyMetadata(new TargetStore(primaries)).read(CopyMetadata.Field.SOURCE));
-        try (CopyProcesses processes = new CopyProcesses(node, keys, nanoClock, progress)) {
-            boolean isSourceAlive = processes.inspect();
+    private PromotionResult promote(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        TargetStore store = new TargetStore(primaries);
+        CopyRecord copy = store.readCopyRecord();
+        KeySelection selection = CopyRecord.parseSelection(copy.selection());
+        String source = describeSource(copy, new CopyMetadata(store).read(CopyMetadata.Field.SOURCE));
+        try (CopyProcesses processes = new CopyProcesses(store.connection(), keys, nanoClock, progress)) {
+            List<String> refusals = checkAndDrain(primaries, processes);
             StandbyState state = inspect(primaries);
-            List<String> refusals = new ArrayList<>(refuseLiveSource(processes, isSourceAlive));
-            // Without the source, a full copy may still finish from the spool. With it, a drain would abort the
-            // snapshot.
-            if (refusals.isEmpty() && !options.isDryRun() && !(isSourceAlive && isRefused(state))) {
-                processes.drain();
-                state = inspect(primaries);
-                refusals.addAll(refuseLiveSource(processes, false));
-                refusals.addAll(refuseUnappliedSpool(processes));
-            }
             Instant promotedAt = null;
             if (refusals.isEmpty() && !options.isDryRun() && !isRefused(state)) {
-                CopyContext context = newContext(CopyRecord.parseSelection(copy.selection()), true);
+                CopyContext context = newContext(selection, true);
                 try (LeaseKeeper lease = LeaseKeeper.start(context);
                         TargetNodes writer = context.connect()) { // fences all processes of the copy
                     state = inspect(writer);
@@ -131,28 +127,70 @@ public final class PromotionRun {
                     }
                 }
             }
-            if (isRefused(state)) {
-                refusals.add("The target has no complete copy, so any key may be missing or outdated. To promote it all"
-                        + " the same, add --accept-incomplete");
+            if (promotedAt == null && isRefused(state)) {
+                refusals.add(PromotionChecks.refuseIncomplete(options.isDryRun()
+                        && refusals.isEmpty()
+                        && processes.backlog().isAdvancing()));
             }
             return new PromotionResult(
                     source,
                     promotedAt,
                     state.shards(),
-                    countSuspectKeys(node),
+                    countSuspectKeys(store.connection()),
                     processes.unappliedBytes(),
                     refusals,
-                    warnOfReplicas());
+                    PromotionChecks.warnings(target, selection));
         }
     }
 
-    private static boolean exists(CopyRecord copy) {
-        return copy.selection() != null || copy.isStarted();
+    /** Has the running processes apply their spools, unless something stands in the way. Returns the refusals. */
+    private List<String> checkAndDrain(TargetNodes primaries, CopyProcesses processes)
+            throws RetryLaterException, InterruptedException {
+        List<String> refusals = new ArrayList<>(PromotionChecks.refuseFullServers(primaries));
+        if (!refusals.isEmpty()) {
+            return refusals;
+        }
+        boolean isSourceAlive = processes.inspect();
+        if (!options.ignoresLiveSource()) {
+            refusals.addAll(
+                    isSourceAlive
+                            ? PromotionChecks.refuseLiveSource(processes)
+                            : PromotionChecks.refuseSilentProcesses(processes));
+        } else if (isSourceAlive && isRefused(inspect(primaries))) { // a drain would abort the arriving snapshot
+            refusals.add("The source still answers, so let sync finish its full copy");
+        }
+        if (!refusals.isEmpty() || options.isDryRun()) {
+            return refusals;
+        }
+        processes.drain();
+        refusals.addAll(PromotionChecks.refuseFullServers(primaries));
+        if (refusals.isEmpty() && !options.ignoresLiveSource()) {
+            refusals.addAll(PromotionChecks.refuseSilentProcesses(processes));
+        }
+        if (refusals.isEmpty() && !options.acceptsIncomplete()) {
+            refusals.addAll(PromotionChecks.refuseUnappliedSpool(processes));
+        }
+        return refusals;
     }
 
-    private static StandbyState inspect(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+    /** Whether the target has a copy that has not been ended. If it has evicted the records, any other key of the copy shows that. */
+    private boolean hasCopy(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        ServerConnection node = primaries.recordsConnection();
+        CopyRecord copy = TargetStore.readCopyRecord(node, keys);
+        if (copy.selection() != null || copy.isStarted()) {
+            return true;
+        }
+        // Without its records, the keys of a named copy cannot be told from those of the others.
+        return !keys.isNamed()
+                && CutOverMark.latestOf(keys, CutOverMark.read(node)).isEmpty()
+                && node.call("EXISTS", keys.leaseEpochKey(), keys.leaseOwnerKey(), keys.checkpointKey(0))
+                                .number(0)
+                        > 0;
+    }
+
+    private StandbyState inspect(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         StandbyState state = StandbyState.inspect(primaries);
-        if (!exists(new TargetStore(primaries).readCopyRecord())) {
+        if (!hasCopy(primaries)) {
             throw new RetryLaterException("another command has just ended the copy");
         }
         return state;
@@ -171,7 +209,7 @@ public final class PromotionRun {
             throw new SyncException("The target has no copy" + (keys.isNamed() ? " named '" + keys.name() + "'" : "")
                     + (others.isEmpty()
                             ? " to promote: it lacks the key " + keys.recordsKey()
-                                    + ". Give the --to and --copy-name that sync was given"
+                                    + ". Give the --to and --copy-name that sync was given. If you did, the target has lost or evicted that key"
                             : " of its own, but the copies " + others + "; choose one with --copy-name"));
         }
         StandbyState state = StandbyState.read(node, keys, mark);
@@ -180,10 +218,15 @@ public final class PromotionRun {
                     "There is nothing to promote: a cut-over has ended the copy already, at " + mark.time());
         }
         Instant promotedAt = mark.time();
-        List<String> warnings = new ArrayList<>(warnOfReplicas());
-        if (state.pending() == Pending.NONE) {
-            warnings.add(
-                    "The target was promoted before, at " + mark.time() + ", and nothing has been copied to it since");
+        List<String> warnings = PromotionChecks.warnings(target, mark.selection());
+        List<String> refusals = new ArrayList<>();
+        if (state.pending() == Pending.NONE
+                && wallClockMillis.getAsLong() - mark.time().toEpochMilli() > REPEAT_WINDOW.toMillis()) {
+            refusals.add("The target is no standby. It was promoted at " + mark.time()
+                    + ", and nothing has been copied to it since");
+            promotedAt = null;
+        } else if (state.pending() == Pending.NONE) {
+            warnings.add("This repeats an earlier promotion. Nothing has been copied to the target since");
         } else if (options.isDryRun()) {
             warnings.add("A promotion began at " + mark.time() + ", and has not finished");
             promotedAt = null;
@@ -196,7 +239,7 @@ public final class PromotionRun {
             }
         }
         return new PromotionResult(
-                mark.source(), promotedAt, state.shards(), countSuspectKeys(node), 0, List.of(), warnings);
+                mark.source(), promotedAt, state.shards(), countSuspectKeys(node), 0, refusals, warnings);
     }
 
     private Instant commit(ServerConnection node, CopyContext context, String source, StandbyState state)
@@ -245,49 +288,23 @@ public final class PromotionRun {
         }
     }
 
-    private List<String> refuseLiveSource(CopyProcesses processes, boolean isSourceAlive) {
-        if (options.ignoresLiveSource()) {
-            return List.of();
-        }
-        if (isSourceAlive) {
-            return List.of("The source is not lost: sync still hears from "
-                    + Objects.requireNonNullElse(processes.reachedServer(), "it")
-                    + ". A cut-over without --source-lost loses no write. To promote the target all the same, add"
-                    + " --ignore-live-source");
-        }
-        return processes.silentProcesses().stream()
-                .map(process -> "The " + process + " holds the target, and does not say whether it reaches the source."
-                        + " It may be a sync of an earlier release, one that takes no orders, or one in another"
-                        + " cut-over. Stop it, or add --ignore-live-source")
-                .toList();
-    }
-
-    private List<String> refuseUnappliedSpool(CopyProcesses processes) {
-        return options.acceptsIncomplete() || processes.backlog().bytes() == 0
-                ? List.of()
-                : List.of(
-                        "Sync makes no progress with its spool: " + processes.describeBacklog()
-                                + ". Remove the cause and run this again, or add --accept-incomplete to go without these writes");
-    }
-
-    private List<String> warnOfReplicas() {
-        return target.shardsWithSlots().stream()
-                .flatMap(shard -> shard.replicas().stream())
-                .filter(replica -> replica.promotable() && !ReplicaWait.canAcknowledge(replica))
-                .map(replica -> "The replica " + replica.address() + " of the target is not connected, and gets the"
-                        + " mark only when it returns. Keep it from becoming a primary before that")
-                .toList();
-    }
-
     private int countSuspectKeys(ServerConnection node) throws RetryLaterException, InterruptedException {
         return node.call("SMEMBERS", keys.suspectKeysKey()).elements().size();
     }
 
-    /** @param configuredAddress as the copy has stored it: the seeds in brackets, and the primary's name or "null" */
-    private static String describeSource(@Nullable String configuredAddress) {
-        return configuredAddress == null
-                ? "an unknown address"
-                : configuredAddress.replaceFirst("^\\[(.*)] null$", "$1").replaceFirst("^\\[(.*)] ", "$1#");
+    /** @param configuredAddress stored once the copy was live: the seeds in brackets, and the primary's name or "null" */
+    private static String describeSource(CopyRecord copy, @Nullable String configuredAddress) {
+        if (configuredAddress != null) {
+            return configuredAddress.replaceFirst("^\\[(.*)] null$", "$1").replaceFirst("^\\[(.*)] ", "$1#");
+        }
+        DeploymentIdentity source = copy.source();
+        if (source == null) {
+            return "an unknown address";
+        }
+        TreeSet<String> servers = new TreeSet<>(source.servers());
+        return source.mode() == Deployment.Mode.CLUSTER
+                ? "the cluster of node " + servers.first()
+                : String.join(", ", servers);
     }
 
     private CopyContext newContext(KeySelection selection, boolean takesOver) {

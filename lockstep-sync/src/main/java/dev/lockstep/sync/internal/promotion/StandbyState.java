@@ -86,7 +86,7 @@ record StandbyState(List<Shard> shards, Pending pending) {
             isLive &= problem.isEmpty() && held.phase() == Phase.LIVE;
         }
         if (!uncovered.isEmpty()) {
-            shards.add(new Shard(SlotRange.of(uncovered), null, UNFINISHED));
+            shards.add(new Shard(SlotRange.of(uncovered), null, "the target has no record of a full copy"));
         }
         shards.sort(Comparator.comparingInt(
                 shard -> shard.slots().isEmpty() ? -1 : shard.slots().get(0).first()));

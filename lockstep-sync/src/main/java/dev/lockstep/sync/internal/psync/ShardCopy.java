@@ -197,10 +197,8 @@ final class ShardCopy extends CopyThread {
         boolean drained = isDrained && receiver.isSuspended();
         long endOffset = generation.endOffset();
         // A drained spool may still end with a part of a command, which can never be applied.
-        long bytes = drained
-                ? 0
-                : endOffset - progress.streamOffset(generation.origin().offset());
-        return new SourceCopier.Backlog(drained, progress.isAdvancing(), Math.max(0, bytes), endOffset);
+        long bytes = drained ? 0 : progress.unappliedBytes(generation.origin().offset(), endOffset);
+        return new SourceCopier.Backlog(drained, progress.isAdvancing(), bytes, endOffset);
     }
 
     /** Reports why this copy, which has been stopped, is not restarted yet. */

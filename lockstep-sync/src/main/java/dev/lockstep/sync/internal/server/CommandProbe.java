@@ -1,7 +1,9 @@
 package dev.lockstep.sync.internal.server;
 
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.ErrorReplyException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.ErrorReplies;
@@ -100,5 +102,10 @@ public final class CommandProbe {
         if (reply instanceof Reply.Failure failure) {
             throw new ErrorReplyException(node + " answered " + command + " with: " + failure.text(), failure.text());
         }
+    }
+
+    /** A pause of writes also blocks PFCOUNT, which changes nothing if its key is missing. */
+    public static RespCommand harmlessWrite(int slot) {
+        return RespCommand.of("PFCOUNT", MetadataKeys.UNNAMED.checkpointKey(slot) + ":none");
     }
 }

@@ -8,6 +8,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Prevents a source shard that has restarted without its data from emptying the target. Confined to one thread.
@@ -28,6 +30,8 @@ public final class SourceLossGuard {
      * The shard number for a guard that covers all shards. The key-by-key copy, which scans the source instead of using PSYNC, passes it.
      */
     public static final int ALL_SHARDS = 0;
+
+    private static final Logger LOG = LoggerFactory.getLogger(SourceLossGuard.class);
 
     /** A source shard that may have lost its data, because the copy has not seen all its changes. */
     public interface SuspectShard {
@@ -147,6 +151,14 @@ public final class SourceLossGuard {
         // values are still lost.
         if (lossEntry == null) {
             if (2 * keys.missingAtSource() <= keys.total()) {
+                if (keys.missingAtSource() > 0) {
+                    LOG.warn(
+                            "The source came back {}, and lacks {} of the {} keys that the target holds of the shard. They are"
+                                    + " removed, as is any other write that the source has lost",
+                            restartDescription,
+                            keys.missingAtSource(),
+                            keys.total());
+                }
                 return;
             }
             lossEntry = shard + " " + suspect.primary();

@@ -184,18 +184,23 @@ public final class TargetLease {
     private void stopIfRejected(ServerConnection node, @Nullable String rejection)
             throws RetryLaterException, InterruptedException {
         if (rejection != null) {
-            String holder =
-                    node.callOrError("GET", metadataKeys.leaseOwnerKey()).string();
-            boolean isPromoting = holder != null && holder.contains(PROMOTION_LABEL);
-            if (isPromoting && options.promotes) {
-                throw new RetryLaterException("the " + holder + " promotes it too");
+            boolean isPromoted = epoch != 0 && isPromoted(node);
+            if (isPromoted && options.promotes) {
+                throw new RetryLaterException("another command promotes it too");
             }
-            lostReason = isPromoting
-                    ? "The copy has ended, because cut-over --source-lost promotes the target: " + holder
-                            + ". Remove this sync from its supervisor"
+            lostReason = isPromoted
+                    ? "cut-over --source-lost has ended this copy. Remove this sync from its supervisor"
                     : rejection;
             throwIfLost();
         }
+    }
+
+    /** Whether a promotion of this copy has the lease, or has left its mark. */
+    private boolean isPromoted(ServerConnection node) throws RetryLaterException, InterruptedException {
+        String holder = node.callOrError("GET", metadataKeys.leaseOwnerKey()).string();
+        return (holder != null && holder.contains(PROMOTION_LABEL))
+                || (node.callOrError("EXISTS", metadataKeys.promotionKey()).number(0) > 0
+                        && CutOverMark.rejectionReason(CutOverMark.read(node), options) != null);
     }
 
     /** Renews the lease. Call it every second or two. */
