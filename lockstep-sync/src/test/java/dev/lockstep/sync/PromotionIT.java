@@ -25,6 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The promotion of a target whose source is gone. The part {@code network} adds power loss, and processes that die or hang. */
@@ -448,20 +449,23 @@ class PromotionIT {
     }
 
     @Tag("long")
-    @Test
-    void aFullTargetIsRefusedWhileTheCopyKeepsItsSpool() throws InterruptedException {
+    @ParameterizedTest
+    @CsvSource({"maxmemory, 5mb, OOM, maxmemory", "min-replicas-to-write, 2, NOREPLICAS, refuses writes"})
+    void aTargetThatRefusesWritesIsRefusedWhileTheCopyKeepsItsSpool(
+            String setting, String value, String error, String refusal) throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start();
                 Sync sync = takingOrders(Copies.inStep(Copies.slow(source, target, spool), BOUND), source, target)) {
-            target.primary().command("CONFIG", "SET", "maxmemory", "5mb");
+            target.primary().command("CONFIG", "SET", setting, value);
             Copies.fill(source, "key:", 1_000, 10_000);
-            Copies.awaitTrouble(sync, BOUND, "OOM");
+            Copies.awaitTrouble(sync, BOUND, error);
             source.primary().kill();
             Promotion promotion = Promotion.of(at(target)).acceptIncomplete(true);
 
-            assertThat(run(promotion).refusals()).singleElement().asString().contains("maxmemory");
+            assertThat(run(promotion).refusals()).singleElement().asString().contains(refusal);
 
-            target.primary().command("CONFIG", "SET", "maxmemory", "0");
+            target.primary().command("CONFIG", "SET", setting, "0");
+            target.primary().command("DEL", MetadataKeys.UNNAMED.leaseOwnerKey()); // as after a longer outage
             assertThat(run(promotion).isPromoted()).isTrue();
             assertThat(Copies.count(target, "key:")).isEqualTo(1_000);
         }

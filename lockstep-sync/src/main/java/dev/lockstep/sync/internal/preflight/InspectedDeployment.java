@@ -166,10 +166,10 @@ public record InspectedDeployment(
                 .findFirst()
                 .ifPresent(copy -> findings.add(new Finding(
                         Weight.FAILS,
-                        "The source is itself a copy of the target, so that every write would go round for ever. If that copy has ended, "
-                                + "delete the keys of the source that begin with "
+                        "The source is itself a copy of the target, so that every write would go round for ever. End that copy with "
+                                + "cut-over, or with cut-over --source-lost if its source was lost. If it has finished, delete the keys of the source that begin with "
                                 + copy.getKey().prefix()
-                                + "; a cut-over does it. If it goes on, choose keys that it leaves out",
+                                + ". If it goes on, choose keys that it leaves out",
                         "")));
         findings.addAll(target.checkSharedTarget(selection));
         return findings;

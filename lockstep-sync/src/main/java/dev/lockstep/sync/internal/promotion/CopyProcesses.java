@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.LeaseKeeper;
 import dev.lockstep.sync.internal.sink.LeaseRenewalDetector;
 import dev.lockstep.sync.internal.sink.SlotAssignment;
 import java.time.Duration;
@@ -28,6 +29,9 @@ final class CopyProcesses implements AutoCloseable {
 
     /** A process that has died or hangs loses its lease within this time. */
     private static final Duration STALL_TIMEOUT = Duration.ofMillis(LeaseRenewalDetector.LEASE_MILLIS + 2_000);
+
+    /** A process that has lost its lease, because the target has refused writes or failed over, takes it again within this time. */
+    private static final Duration LEASE_RECOVERY_TIME = Duration.ofMillis(LeaseKeeper.RENEW_INTERVAL_MILLIS + 1_000);
 
     /** A shorter silence of the source may be a fork or a slow command. */
     private static final Duration MIN_SOURCE_SILENCE = Duration.ofSeconds(2);
@@ -62,8 +66,12 @@ final class CopyProcesses implements AutoCloseable {
     boolean inspect() throws RetryLaterException, InterruptedException {
         long startNanos = nanoClock.getAsLong();
         poll(DrainRequest.INSPECT);
+        while (!isAnyRunning() && !hasElapsed(LEASE_RECOVERY_TIME, startNanos)) {
+            Thread.sleep(POLL_MILLIS);
+            poll(DrainRequest.INSPECT);
+        }
         progress.accept(
-                statuses.isEmpty() && silentProcesses.isEmpty()
+                !isAnyRunning()
                         ? "No sync is running, so it is not known whether the source still takes writes."
                         : "Asking sync whether it reaches the source. If it has died or hangs, this takes up to 10 s ...");
         long answeredNanos = startNanos;
@@ -140,10 +148,14 @@ final class CopyProcesses implements AutoCloseable {
                 }
             }
         }
-        if (!statuses.isEmpty() || !silentProcesses.isEmpty()) {
+        if (isAnyRunning()) {
             lastRequest = request;
             request.write(node, keys);
         }
+    }
+
+    private boolean isAnyRunning() {
+        return !statuses.isEmpty() || !silentProcesses.isEmpty();
     }
 
     /** A server of the source that answers a process; null if there is none. */

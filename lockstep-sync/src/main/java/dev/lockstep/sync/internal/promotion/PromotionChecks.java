@@ -2,9 +2,13 @@ package dev.lockstep.sync.internal.promotion;
 
 import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.sink.ReplicaWait;
+import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.topology.internal.ErrorCode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -17,15 +21,27 @@ final class PromotionChecks {
 
     private PromotionChecks() {}
 
-    /** A full server would refuse the mark, after the running copy has been fenced and has lost its spool. */
-    static List<String> refuseFullServers(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        return primaries.readFacts().stream()
-                .filter(server -> server.number("maxmemory") > 0 && !server.mayEvict())
-                .filter(server -> server.number("used_memory") - server.number("mem_not_counted_for_evict")
-                        > server.number("maxmemory") - MIN_FREE_BYTES)
-                .map(server ->
-                        server.address() + " of the target is out of memory. Raise its maxmemory, and run this again")
-                .toList();
+    /** Such a server would refuse the mark, after the running copy has been fenced and has lost its spool. */
+    static List<String> refuseUnwritableServers(TargetNodes primaries)
+            throws RetryLaterException, InterruptedException {
+        List<String> refusals = new ArrayList<>();
+        for (TargetNode primary : primaries.all()) {
+            ServerFacts server = primary.connection().facts();
+            long freeBytes = server.number("maxmemory")
+                    - server.number("used_memory")
+                    + server.number("mem_not_counted_for_evict");
+            Reply deletion = primary.connection()
+                    .callOrError("DEL", primaries.metadataKeys().checkpointKey(primaries.anySlotOf(primary)) + ":none");
+            if (deletion instanceof Reply.Failure failure
+                    && (failure.is(ErrorCode.MISCONF) || failure.is(ErrorCode.NOREPLICAS))) {
+                refusals.add(server.address() + " of the target refuses writes (" + failure.text()
+                        + "). Remove the cause, and run this again");
+            } else if (server.number("maxmemory") > 0 && !server.mayEvict() && freeBytes < MIN_FREE_BYTES) {
+                refusals.add(
+                        server.address() + " of the target is out of memory. Raise its maxmemory, and run this again");
+            }
+        }
+        return refusals;
     }
 
     static List<String> refuseLiveSource(CopyProcesses processes) {

@@ -146,7 +146,7 @@ public final class PromotionRun {
     /** Has the running processes apply their spools, unless something stands in the way. Returns the refusals. */
     private List<String> checkAndDrain(TargetNodes primaries, CopyProcesses processes)
             throws RetryLaterException, InterruptedException {
-        List<String> refusals = new ArrayList<>(PromotionChecks.refuseFullServers(primaries));
+        List<String> refusals = new ArrayList<>(PromotionChecks.refuseUnwritableServers(primaries));
         if (!refusals.isEmpty()) {
             return refusals;
         }
@@ -163,7 +163,7 @@ public final class PromotionRun {
             return refusals;
         }
         processes.drain();
-        refusals.addAll(PromotionChecks.refuseFullServers(primaries));
+        refusals.addAll(PromotionChecks.refuseUnwritableServers(primaries));
         if (refusals.isEmpty() && !options.ignoresLiveSource()) {
             refusals.addAll(PromotionChecks.refuseSilentProcesses(processes));
         }

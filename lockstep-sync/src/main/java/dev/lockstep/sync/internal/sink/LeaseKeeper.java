@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
 public final class LeaseKeeper implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(LeaseKeeper.class);
-    private static final long RENEW_INTERVAL_MILLIS = 2_000;
+    public static final long RENEW_INTERVAL_MILLIS = 2_000;
 
     private final CopyContext context;
     private final Thread thread;
