@@ -471,6 +471,31 @@ class PromotionIT {
         }
     }
 
+    @Tag("long")
+    @Test
+    void aCopyThatLosesItsLeaseDuringTheDrainStillAppliesItsSpool() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                Sync sync = takingOrders(
+                        Copies.inStep(Copies.slow(source, target, spool).keysPerSecond(200), BOUND), source, target)) {
+            Copies.fill(source, "key:", 3_000, 10);
+            await().atMost(BOUND).until(() -> Copies.count(target, "key:") > 200);
+            source.primary().pause();
+            FutureTask<PromotionResult> promotion = new FutureTask<>(() -> run(Promotion.of(at(target))));
+            new Thread(promotion).start();
+            await().atMost(BOUND)
+                    .until(() ->
+                            "DRAIN".equals(target.primary().command("GET", MetadataKeys.UNNAMED.drainRequestKey())));
+            assertThat(Copies.count(target, "key:")).isLessThan(3_000);
+
+            target.primary().command("DEL", MetadataKeys.UNNAMED.leaseOwnerKey());
+
+            assertThat(promotion.get().isPromoted()).isTrue();
+            assertThat(Copies.count(target, "key:")).isEqualTo(3_000);
+            awaitEnd(sync);
+        }
+    }
+
     @Test
     void aTargetThatHasEvictedTheRecordsIsIncomplete() throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();

@@ -30,7 +30,7 @@ final class CopyProcesses implements AutoCloseable {
     /** A process that has died or hangs loses its lease within this time. */
     private static final Duration STALL_TIMEOUT = Duration.ofMillis(LeaseRenewalDetector.LEASE_MILLIS + 2_000);
 
-    /** A process that has lost its lease, because the target has refused writes or failed over, takes it again within this time. */
+    /** A process whose lease has expired or was evicted takes it again within this time, if it is connected to the target. */
     private static final Duration LEASE_RECOVERY_TIME = Duration.ofMillis(LeaseKeeper.RENEW_INTERVAL_MILLIS + 1_000);
 
     /** A shorter silence of the source may be a fork or a slow command. */
@@ -62,14 +62,15 @@ final class CopyProcesses implements AutoCloseable {
         }
     }
 
-    /** Waits until each process has answered or lost its lease, and returns whether any still hears from the source. */
-    boolean inspect() throws RetryLaterException, InterruptedException {
+    /**
+     * Waits until each process has answered or lost its lease, and returns whether any still hears from the source.
+     *
+     * @param hasTargetFailed whether the target has just had an outage, after which a process needs time to reconnect
+     */
+    boolean inspect(boolean hasTargetFailed) throws RetryLaterException, InterruptedException {
+        int processCount = Math.max(1, members.size() - 1); // the members, or else the single process
+        poll(DrainRequest.INSPECT, processCount, hasTargetFailed ? STALL_TIMEOUT : LEASE_RECOVERY_TIME);
         long startNanos = nanoClock.getAsLong();
-        poll(DrainRequest.INSPECT);
-        while (!isAnyRunning() && !hasElapsed(LEASE_RECOVERY_TIME, startNanos)) {
-            Thread.sleep(POLL_MILLIS);
-            poll(DrainRequest.INSPECT);
-        }
         progress.accept(
                 !isAnyRunning()
                         ? "No sync is running, so it is not known whether the source still takes writes."
@@ -128,6 +129,21 @@ final class CopyProcesses implements AutoCloseable {
     }
 
     private void poll(DrainRequest request) throws RetryLaterException, InterruptedException {
+        poll(request, statuses.size(), LEASE_RECOVERY_TIME);
+    }
+
+    /** A process that is taken for dead loses its spool, so a missing lease gets time to return. */
+    private void poll(DrainRequest request, int expectedLeases, Duration timeout)
+            throws RetryLaterException, InterruptedException {
+        long startNanos = nanoClock.getAsLong();
+        pollOnce(request);
+        while (statuses.size() + silentProcesses.size() < expectedLeases && !hasElapsed(timeout, startNanos)) {
+            Thread.sleep(POLL_MILLIS);
+            pollOnce(request);
+        }
+    }
+
+    private void pollOnce(DrainRequest request) throws RetryLaterException, InterruptedException {
         List<RespCommand> reads = new ArrayList<>();
         for (Member member : members) {
             reads.add(RespCommand.of("GET", keys.leaseOwnerKey(member)));

@@ -83,7 +83,7 @@ public final class PromotionRun {
             long attemptNanos = nanoClock.getAsLong();
             String problem;
             try (TargetNodes primaries = TargetNodes.openWithoutLease(newContext(KeySelection.ALL, false))) {
-                return hasCopy(primaries) ? promote(primaries) : resume(primaries);
+                return hasCopy(primaries) ? promote(primaries, firstFailureNanos != null) : resume(primaries);
             } catch (RetryLaterException e) {
                 problem = String.valueOf(e.getMessage());
             } catch (OperatorNeededException e) {
@@ -107,13 +107,14 @@ public final class PromotionRun {
         }
     }
 
-    private PromotionResult promote(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+    private PromotionResult promote(TargetNodes primaries, boolean hasTargetFailed)
+            throws RetryLaterException, InterruptedException {
         TargetStore store = new TargetStore(primaries);
         CopyRecord copy = store.readCopyRecord();
         KeySelection selection = CopyRecord.parseSelection(copy.selection());
         String source = describeSource(copy, new CopyMetadata(store).read(CopyMetadata.Field.SOURCE));
         try (CopyProcesses processes = new CopyProcesses(store.connection(), keys, nanoClock, progress)) {
-            List<String> refusals = checkAndDrain(primaries, processes);
+            List<String> refusals = checkAndDrain(primaries, processes, hasTargetFailed);
             StandbyState state = inspect(primaries);
             Instant promotedAt = null;
             if (refusals.isEmpty() && !options.isDryRun() && !isRefused(state)) {
@@ -144,13 +145,13 @@ public final class PromotionRun {
     }
 
     /** Has the running processes apply their spools, unless something stands in the way. Returns the refusals. */
-    private List<String> checkAndDrain(TargetNodes primaries, CopyProcesses processes)
+    private List<String> checkAndDrain(TargetNodes primaries, CopyProcesses processes, boolean hasTargetFailed)
             throws RetryLaterException, InterruptedException {
         List<String> refusals = new ArrayList<>(PromotionChecks.refuseUnwritableServers(primaries));
         if (!refusals.isEmpty()) {
             return refusals;
         }
-        boolean isSourceAlive = processes.inspect();
+        boolean isSourceAlive = processes.inspect(hasTargetFailed);
         if (!options.ignoresLiveSource()) {
             refusals.addAll(
                     isSourceAlive
