@@ -216,25 +216,30 @@ final class ApplyQueue<N> {
     }
 
     /**
-     * The next transactions for a node, at most one for each slot. Only the last one may exceed the bound on bytes.
+     * The next transactions for a node, at most one for each slot. Only the last one may exceed the bounds.
      */
-    List<Transaction> take(N node, int maxBytes) {
+    List<Transaction> take(N node, long maxBytes, long maxTotalCommands) {
         ArrayDeque<SlotQueue> slots = readyByNode.get(node);
         List<Transaction> taken = new ArrayList<>();
         int size = 0;
-        while (slots != null && !slots.isEmpty() && size < maxBytes) {
+        long totalCommands = 0;
+        while (slots != null && !slots.isEmpty() && size < maxBytes && totalCommands < maxTotalCommands) {
             SlotQueue queue = slots.remove();
             List<TargetCommand> commands = new ArrayList<>(2);
             int parts = 0;
             long endOffset = queue.checkpoint;
             for (Part part = queue.first; part != null; part = part.next) {
-                if (parts > 0 && (commands.size() + part.commands.size() > maxCommands || size > maxBytes)) {
+                if (parts > 0
+                        && (commands.size() + part.commands.size() > maxCommands
+                                || size > maxBytes
+                                || totalCommands >= maxTotalCommands)) {
                     break;
                 }
                 for (int i = 0; i < part.commands.size(); i++) {
                     commands.add(part.commands.get(i));
                 }
                 size += part.bytes;
+                totalCommands += part.commands.size();
                 endOffset = part.unit.endOffset;
                 parts++;
             }

@@ -11,6 +11,7 @@ import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.SlotCheckpoint;
 import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.sink.TargetStore;
+import dev.lockstep.sync.internal.sink.Throttle;
 import io.netty.buffer.ByteBuf;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -139,8 +140,13 @@ final class TransactionSender {
     private void sendAll() throws RetryLaterException, InterruptedException {
         for (TargetNode primary : queue.nodes()) {
             if (!busyNodes.contains(primary)) {
-                List<ApplyQueue.Transaction> taken =
-                        queue.take(primary, primary.link().roundTripTime().scaleBatchSize(BATCH_BYTES));
+                // At most a second's worth of a rate limit, or long pauses would follow large bursts.
+                Throttle throttle = primary.throttle();
+                int batchBytes = primary.link().roundTripTime().scaleBatchSize(BATCH_BYTES);
+                List<ApplyQueue.Transaction> taken = queue.take(
+                        primary,
+                        Math.min(batchBytes, throttle.bytes().perSecond()),
+                        throttle.keys().perSecond());
                 if (!taken.isEmpty()) {
                     send(primary, taken);
                 }

@@ -34,6 +34,11 @@ public final class RateLimiter {
         }
     }
 
+    /** {@code Long.MAX_VALUE} if there is no limit. */
+    public long perSecond() {
+        return perSecond == 0 ? Long.MAX_VALUE : perSecond;
+    }
+
     /** How many permits become available in a tenth of a second, at least one; {@code Long.MAX_VALUE} if there is no limit. */
     public long maxBatchSize() {
         return perSecond == 0 ? Long.MAX_VALUE : Math.max(1, perSecond / BURSTS_PER_SECOND);

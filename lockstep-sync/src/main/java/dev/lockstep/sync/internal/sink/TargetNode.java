@@ -175,6 +175,10 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
                 .orElse(cause);
     }
 
+    public Throttle throttle() {
+        return throttle;
+    }
+
     /** Whether a batch of this size should be sent, so that a rate limit does not cause long pauses and large bursts. */
     public boolean reachesRateLimit(int keys, int bytes) {
         return keys >= throttle.keys().maxBatchSize()

@@ -108,7 +108,7 @@ class ApplyQueueTest {
                 }
                 case 3, 4 -> {
                     int node = random.nextInt(2);
-                    underWay.addAll(queue.take(node, 1 + random.nextInt(20)));
+                    underWay.addAll(queue.take(node, 1 + random.nextInt(20), 1 + random.nextInt(20)));
                 }
                 case 5, 6 -> {
                     if (!underWay.isEmpty()) {
@@ -176,13 +176,25 @@ class ApplyQueueTest {
         TargetCommand command = new TargetCommand(0, RespCommand.of("SET", "a", "b"), ExpectedReply.ANY);
         queue.add(10, Map.of(3, List.of(command, command, command)));
         queue.add(20, Map.of(3, List.of(command)));
-        ApplyQueue.Transaction first = queue.take(1, 1_000).get(0);
+        ApplyQueue.Transaction first = queue.take(1, 1_000, 100).get(0);
         assertThat(first.commands()).hasSize(3);
         assertThat(first.endOffset()).isEqualTo(10);
-        assertThat(queue.take(1, 1_000)).as("one under way at a time").isEmpty();
+        assertThat(queue.take(1, 1_000, 100)).as("one under way at a time").isEmpty();
         queue.onCommitted(first);
-        assertThat(queue.take(1, 1_000)).hasSize(1);
+        assertThat(queue.take(1, 1_000, 100)).hasSize(1);
         assertThat(queue.appliedOffset()).isEqualTo(10);
+    }
+
+    @Test
+    void theBoundOnCommandsHoldsForAllSlotsTogether() {
+        var queue = new ApplyQueue<>(0, 10, slot -> 0);
+        TargetCommand command = new TargetCommand(0, RespCommand.of("DEL", "a"), ExpectedReply.ANY);
+        for (int i = 0; i < 9; i++) {
+            queue.add(i + 1, Map.of(i % 3, List.of(command)));
+        }
+        assertThat(queue.take(0, 1_000, 4))
+                .extracting(transaction -> transaction.commands().size())
+                .containsExactly(3, 1);
     }
 
     @Test
@@ -193,7 +205,7 @@ class ApplyQueueTest {
         queue.add(10, Map.of(1, List.of(new TargetCommand(0, RespCommand.of("DEL", "a"), ExpectedReply.ANY))));
         queue.add(15, Map.of());
         assertThat(queue.appliedOffset()).isEqualTo(5);
-        queue.onCommitted(queue.take(1, 1_000).get(0));
+        queue.onCommitted(queue.take(1, 1_000, 100).get(0));
         assertThat(queue.appliedOffset()).isEqualTo(15);
         assertThat(queue.isEmpty()).isTrue();
     }
@@ -209,10 +221,10 @@ class ApplyQueueTest {
         queue.addStep(7, commands(2));
         queue.add(9, Map.of());
         assertThat(queue.isEmpty(Set.of(1))).isFalse();
-        queue.onCommitted(queue.take(1, 100).get(0));
+        queue.onCommitted(queue.take(1, 100, 100).get(0));
         assertThat(queue.isEmpty(Set.of(1, 3))).isTrue();
         assertThat(queue.appliedOffset()).isZero();
-        queue.onCommitted(queue.take(0, 100).get(0));
+        queue.onCommitted(queue.take(0, 100, 100).get(0));
         assertThat(queue.appliedOffset()).isEqualTo(9);
         assertThat(queue.isEmpty()).isTrue();
     }
