@@ -512,19 +512,22 @@ class PromotionIT {
     }
 
     @Tag("long")
-    @Test
-    void aTargetThatHasLostAShardIsIncomplete() throws InterruptedException {
+    @ParameterizedTest
+    @CsvSource({"16000, the target was emptied", "0, the target has no record"})
+    void aTargetThatHasLostAShardIsIncomplete(int slot, String problem) throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target =
                         LocalRedis.cluster().shards(2).replicas(0).start()) {
             Copies.fill(source, "key:", 100, 10);
             Copies.inStep(Copies.slow(source, target, spool), BOUND).close();
-            target.primary(16_000).command("FLUSHALL");
+            target.primary(slot).command("FLUSHALL");
 
             PromotionResult refused = run(Promotion.of(at(target)));
 
             assertThat(refused.isPromoted()).isFalse();
-            assertThat(refused.shards().get(0).problem()).contains("the target was emptied");
+            assertThat(refused.shards().get(0).problem()).contains(problem);
+            assertThat(run(Promotion.of(at(target)).acceptIncomplete(true)).isPromoted())
+                    .isTrue();
         }
     }
 

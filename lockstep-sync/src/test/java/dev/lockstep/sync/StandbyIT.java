@@ -4,9 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.internal.sink.SourceLossGuard;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.stream.IntStream;
@@ -17,6 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.slf4j.LoggerFactory;
 
 /** A standby keeps its data when its source comes back without. */
 class StandbyIT {
@@ -109,8 +114,20 @@ class StandbyIT {
                 Copies.fill(source, "order:", 99, 1); // restored from a backup
                 isRefused(settings, " 1 of the 100 keys");
             }
-            Copies.inStep(settings.acceptLoss(refused), BOUND).close();
+            Logger logger = (Logger) LoggerFactory.getLogger(SourceLossGuard.class);
+            ListAppender<ILoggingEvent> log = new ListAppender<>();
+            log.start();
+            logger.addAppender(log);
+            try {
+                Copies.inStep(settings.acceptLoss(refused), BOUND).close();
+            } finally {
+                logger.detachAppender(log);
+            }
             assertThat(Copies.count(target, "order:")).isEqualTo(refused ? 99 : 50);
+            if (!refused) {
+                assertThat(log.list)
+                        .anyMatch(event -> event.getFormattedMessage().contains("lacks 50 of the 100 keys"));
+            }
         }
     }
 

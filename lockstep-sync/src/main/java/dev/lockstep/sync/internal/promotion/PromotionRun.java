@@ -12,6 +12,7 @@ import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.promotion.StandbyState.Pending;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.Canaries;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyMetadata;
 import dev.lockstep.sync.internal.sink.CopyOptions;
@@ -174,7 +175,7 @@ public final class PromotionRun {
         return refusals;
     }
 
-    /** Whether the target has a copy that has not been ended. If it has evicted the records, any other key of the copy shows that. */
+    /** Whether the target has a copy that has not been ended. If it has lost the records, any other key of the copy shows that. */
     private boolean hasCopy(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         ServerConnection node = primaries.recordsConnection();
         CopyRecord copy = TargetStore.readCopyRecord(node, keys);
@@ -184,9 +185,10 @@ public final class PromotionRun {
         // Without its records, the keys of a named copy cannot be told from those of the others.
         return !keys.isNamed()
                 && CutOverMark.latestOf(keys, CutOverMark.read(node)).isEmpty()
-                && node.call("EXISTS", keys.leaseEpochKey(), keys.leaseOwnerKey(), keys.checkpointKey(0))
-                                .number(0)
-                        > 0;
+                && (node.call("EXISTS", keys.leaseEpochKey(), keys.leaseOwnerKey())
+                                        .number(0)
+                                > 0
+                        || Canaries.existAny(primaries));
     }
 
     private StandbyState inspect(TargetNodes primaries) throws RetryLaterException, InterruptedException {

@@ -51,9 +51,21 @@ public final class Canaries {
         this.record = record;
         this.field = TargetStore.checkpointField(record.shardNumber()) + ":sign";
         this.expectedValue = computeValue();
-        this.slots = IntStream.range(0, primaries.isSharded() ? KeySlot.COUNT / SLOT_STRIDE : 1)
+        this.slots = slotsOf(primaries);
+    }
+
+    private static int[] slotsOf(TargetNodes primaries) {
+        return IntStream.range(0, primaries.isSharded() ? KeySlot.COUNT / SLOT_STRIDE : 1)
                 .map(canary -> canary * SLOT_STRIDE)
                 .toArray();
+    }
+
+    /** Whether the target has any hash with canaries. Needs no record of the copy. */
+    public static boolean existAny(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        CompletableFuture<List<Reply>> replies = primaries.sendToSlots(
+                slotsOf(primaries),
+                slot -> RespCommand.of("EXISTS", primaries.metadataKeys().checkpointKey(slot)));
+        return primaries.await(replies, "EXISTS").stream().anyMatch(reply -> reply.number(0) > 0);
     }
 
     private String computeValue() {
