@@ -2,6 +2,7 @@ package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
@@ -406,6 +407,43 @@ class PromotionIT {
                 assertThat(data(target)).isEqualTo(written);
                 awaitEnd(sync);
             }
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void aSourceThatRefusesThePasswordIsNotLost() throws InterruptedException, IOException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            SyncSettings settings = Sync.from(DocumentedUsers.create(source, "copier"))
+                    .to(at(target))
+                    .spool(spool);
+            Sync sync = takingOrders(Copies.inStep(settings, BOUND), source, target);
+            try (sync) {
+                source.primary().command("ACL", "SETUSER", "copier", "off");
+                source.primary().command("CLIENT", "KILL", "USER", "copier");
+
+                assertThat(run(Promotion.of(at(target))).refusals())
+                        .singleElement()
+                        .asString()
+                        .contains("The source is not lost", "refuses the credentials");
+            }
+        }
+    }
+
+    @Test
+    void aTargetInImportModeIsPromotedWithAWarning() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            assumeThat((List<?>) target.primary().command("CONFIG", "GET", "import-mode"))
+                    .isNotEmpty();
+            target.primary().command("CONFIG", "SET", "import-mode", "yes");
+            Copies.inStep(Copies.slow(source, target, spool), BOUND).close();
+
+            PromotionResult result = run(Promotion.of(at(target)));
+
+            assertThat(result.isPromoted()).isTrue();
+            assertThat(result.warnings()).singleElement().asString().contains("import-mode");
         }
     }
 

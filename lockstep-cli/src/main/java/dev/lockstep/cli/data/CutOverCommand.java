@@ -36,7 +36,8 @@ import picocli.CommandLine.Option;
         },
         footer = {
             "",
-            "If the URI has no password, that of LOCKSTEP_TARGET_AUTH is used, or else that of REDISCLI_AUTH.",
+            "If the URI has no password, that of LOCKSTEP_TARGET_AUTH is used, or else that of REDISCLI_AUTH. For sentinels"
+                    + " these are LOCKSTEP_TARGET_SENTINEL_AUTH and REDIS_SENTINEL_PASSWORD.",
             "",
             "Exit codes, besides those in ${ROOT-COMMAND-NAME} --help:",
             "  0    done: point the application to the target now",

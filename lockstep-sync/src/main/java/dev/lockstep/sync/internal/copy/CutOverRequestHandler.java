@@ -14,8 +14,6 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.IncrementalProof;
 import dev.lockstep.sync.verify.VerifyResult;
-import dev.lockstep.topology.Node;
-import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.TopologyException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -153,14 +151,8 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
         if (request == DrainRequest.DRAIN) {
             copy.source().disconnectUnreachable();
         }
-        String reachedServer = copy.source().shards().stream()
-                .flatMap(Shard::nodes)
-                .filter(Node::reachable)
-                .map(node -> node.address().toString())
-                .findFirst()
-                .orElse("");
         new DrainStatus(
-                        reachedServer,
+                        DrainStatus.findReachedServer(copy.source().shards()),
                         copy.source().detectionTime(),
                         copy.copier().backlog(),
                         CutOverProgress.describe(copy.progress()))

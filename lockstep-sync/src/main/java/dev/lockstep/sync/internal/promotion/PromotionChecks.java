@@ -76,8 +76,15 @@ final class PromotionChecks {
                         + " add --accept-incomplete";
     }
 
-    static List<String> warnings(ServerAccess target, KeySelection selection) {
+    static List<String> warnings(ServerAccess target, TargetNodes primaries, KeySelection selection)
+            throws RetryLaterException, InterruptedException {
         List<String> warnings = new ArrayList<>();
+        for (TargetNode primary : primaries.all()) {
+            if ("yes".equals(primary.connection().setting("import-mode"))) {
+                warnings.add(primary.address()
+                        + " of the target has import-mode yes, and removes no expired keys. Set it to no");
+            }
+        }
         if (!selection.toString().equals(KeySelection.ALL.toString())) {
             warnings.add(
                     "The copy selected or mapped keys (" + selection + "). Give verify the same options, and a copy"

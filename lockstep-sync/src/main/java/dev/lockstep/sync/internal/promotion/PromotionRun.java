@@ -141,7 +141,7 @@ public final class PromotionRun {
                     countSuspectKeys(store.connection()),
                     processes.unappliedBytes(),
                     refusals,
-                    PromotionChecks.warnings(target, selection));
+                    PromotionChecks.warnings(target, primaries, selection));
         }
     }
 
@@ -221,7 +221,7 @@ public final class PromotionRun {
                     "There is nothing to promote: a cut-over has ended the copy already, at " + mark.time());
         }
         Instant promotedAt = mark.time();
-        List<String> warnings = PromotionChecks.warnings(target, mark.selection());
+        List<String> warnings = PromotionChecks.warnings(target, primaries, mark.selection());
         List<String> refusals = new ArrayList<>();
         if (state.pending() == Pending.NONE
                 && wallClockMillis.getAsLong() - mark.time().toEpochMilli() > REPEAT_WINDOW.toMillis()) {
