@@ -7,12 +7,15 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A server of a target cluster that is killed, and comes back with what it had saved some time before. */
 @Tag("long")
@@ -63,6 +66,39 @@ class TargetRestartIT {
                 SyncIT.assertEqual(source, target);
                 assertThat(record(target).copyId()).as("no other full copy").isEqualTo(generation);
                 assertThat(sync.progress().lanes()).hasSize(1);
+            }
+        }
+    }
+
+    @Tag("long")
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void transactionsThatTheServerSkipsInItsAofAreAppliedAgain(boolean isRewritten) throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone()
+                        .config("appendonly", "yes")
+                        .config("user", "default on nopass ~* &* +@all -@write")
+                        .config("user", "mover on >password ~* &* +@all")
+                        .start()) {
+            LocalServer server = target.primary();
+            Deployment asMover =
+                    Deployment.parse("redis://mover:password@" + server.host() + ":" + server.port() + Copies.SLOW);
+            Sync sync = Copies.inStep(
+                    Sync.from(Deployment.parse(Copies.slow(source.uri())))
+                            .to(asMover)
+                            .spool(spool),
+                    BOUND);
+            try (sync) {
+                source.primary().command("INCR", "counter");
+                awaitRemembered(source, target);
+                if (isRewritten) {
+                    server.command("BGREWRITEAOF");
+                }
+                source.primary().command("INCR", "counter");
+                awaitRemembered(source, target);
+                server.kill();
+                server.restart();
+                SyncIT.assertEqual(source, target);
             }
         }
     }

@@ -6,7 +6,10 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
@@ -36,6 +39,8 @@ public final class Canaries {
     static final int SLOT_STRIDE = 64;
     private static final String DATA_LOST_MESSAGE =
             "the target was emptied, or a server of it has come back without its data";
+    private static final RespCommand MULTI = RespCommand.of("MULTI");
+    private static final RespCommand EXEC = RespCommand.of("EXEC");
     private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final TargetNodes primaries;
@@ -78,7 +83,23 @@ public final class Canaries {
 
     /** Writes the shard's latest progress record beside each canary. */
     void writeRecord(ShardRecord latest) throws RetryLaterException, InterruptedException {
-        await(send("HSET", recordField(), latest.toString()));
+        String text = latest.toString();
+        Map<TargetNode, List<RespCommand>> commandsByNode = new HashMap<>();
+        for (int slot : slots) {
+            RespCommand write =
+                    RespCommand.of("HSET", primaries.metadataKeys().checkpointKey(slot), recordField(), text);
+            List<RespCommand> commands =
+                    commandsByNode.computeIfAbsent(primaries.nodeOf(slot), node -> new ArrayList<>());
+            // A server whose default user may not write skips the transactions of its AOF at a restart. One record on
+            // each node must be
+            // lost with them. It is written twice, since a transaction of one write is logged as a plain command.
+            commands.addAll(commands.isEmpty() ? List.of(MULTI, write, write, EXEC) : List.of(write));
+        }
+        List<CompletableFuture<List<Reply>>> sent = new ArrayList<>();
+        commandsByNode.forEach((node, commands) -> sent.add(node.connection().sendAll(commands)));
+        for (CompletableFuture<List<Reply>> replies : sent) {
+            await(replies);
+        }
     }
 
     private String recordField() {
