@@ -103,6 +103,33 @@ class TargetRestartIT {
         }
     }
 
+    @Tag("long")
+    @Test
+    void theResumePointFollowsAReplicaThatIsSlowerThanWait() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target =
+                        LocalRedis.sentinel().replicas(1).links(true).start()) {
+            Sync sync = Copies.inStep(Copies.slow(source, target, spool), BOUND);
+            try (sync) {
+                LocalServer replica = target.replicas().get(0);
+                target.link(target.primary(), replica).slow(Duration.ofMillis(400));
+                source.primary().command("SET", "first", "1");
+                String info = String.valueOf(source.primary().command("INFO", "replication"));
+                long written = Long.parseLong(info.replaceAll("(?s).*master_repl_offset:(\\d+).*", "$1"));
+
+                Awaitility.await()
+                        .atMost(BOUND)
+                        .pollInterval(Duration.ofMillis(10))
+                        .until(() -> {
+                            source.primary().command("INCR", "counter");
+                            return record(target).offset() >= written;
+                        });
+
+                assertThat(replica.command("GET", "first")).isEqualTo("1");
+            }
+        }
+    }
+
     @Test
     void whatComesFromBeforeTheCopyIsCopiedAnew() throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();

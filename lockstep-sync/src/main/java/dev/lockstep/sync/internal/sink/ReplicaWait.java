@@ -5,10 +5,13 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.topology.Node;
+import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -62,21 +65,65 @@ public final class ReplicaWait {
     public void sendWait() {
         if (pendingWaits.isEmpty()) {
             for (TargetNode primary : primaries) {
-                int replicas = replicasOf(primary);
+                int replicas = replicasOf(primary).size();
                 requiredAcks.add(replicas);
                 pendingWaits.add(primary.link().call(RespCommand.of("WAIT", Integer.toString(replicas), WAIT_MILLIS)));
             }
         }
     }
 
-    /** How many replicas of a primary can be expected to acknowledge what it has. */
-    private int replicasOf(TargetNode primary) {
+    /** The replicas of a primary that can be expected to acknowledge what it has. */
+    private List<Node> replicasOf(TargetNode primary) {
         Shard shard = context.target().shardOf(primary.address());
         return shard == null
-                ? 0
-                : (int) shard.replicas().stream()
+                ? List.of()
+                : shard.replicas().stream()
                         .filter(node -> node.promotable() && canAcknowledge(node))
-                        .count();
+                        .toList();
+    }
+
+    /**
+     * Asks the primaries for their positions, which include all writes so far. Unlike a longer WAIT, this does not block the connections.
+     * The list is empty if a primary does not show its position.
+     */
+    public CompletableFuture<List<Position>> readPositions() {
+        List<CompletableFuture<Reply>> replies = primaries.stream()
+                .map(primary -> primary.link().call(RespCommand.of("INFO", "replication")))
+                .toList();
+        return CompletableFuture.allOf(replies.toArray(CompletableFuture<?>[]::new))
+                .thenApply(done -> {
+                    List<Position> positions = new ArrayList<>();
+                    for (int i = 0; i < replies.size(); i++) {
+                        ServerFacts info = ServerFacts.of(
+                                primaries.get(i).address(), replies.get(i).join(), Map.of());
+                        if (!info.text("role").equals("master")
+                                || info.text("master_replid").isEmpty()) {
+                            return List.<Position>of();
+                        }
+                        positions.add(new Position(info.text("master_replid"), info.number("master_repl_offset")));
+                    }
+                    return positions;
+                })
+                .exceptionally(failure -> List.of());
+    }
+
+    /** Whether the topology has seen the replicas at these {@link #readPositions positions}, or beyond. */
+    public boolean haveReplicasReached(List<Position> positions) {
+        for (int i = 0; i < primaries.size(); i++) {
+            if (context.target().shardOf(primaries.get(i).address()) == null) {
+                return false;
+            }
+            Position required = positions.get(i);
+            for (Node replica : replicasOf(primaries.get(i))) {
+                Position seen = replica.position();
+                if (seen == null
+                        || !seen.replicationId().equals(required.replicationId())
+                        || seen.offset() < required.offset()) {
+                    return false;
+                }
+            }
+        }
+        return true;
     }
 
     /** Whether a replica is connected. Others are not waited for. */
