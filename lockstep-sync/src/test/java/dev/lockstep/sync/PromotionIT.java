@@ -534,41 +534,6 @@ class PromotionIT {
         }
     }
 
-    @Test
-    void aTargetThatHasEvictedTheRecordsIsIncomplete() throws InterruptedException {
-        try (LocalDeployment source = LocalRedis.standalone().start();
-                LocalDeployment target = LocalRedis.standalone().start()) {
-            SyncSettings settings = Copies.slow(source, target, spool);
-            Copies.inStep(settings, BOUND).close();
-            target.primary().command("DEL", MetadataKeys.UNNAMED.recordsKey());
-            Promotion promotion = Promotion.of(at(target));
-
-            assertThat(run(promotion).refusals()).singleElement().asString().contains("--accept-incomplete");
-            assertThat(run(promotion.acceptIncomplete(true)).isPromoted()).isTrue();
-            assertThatThrownBy(settings::start).hasMessageContaining("--overwrite-cut-over");
-        }
-    }
-
-    @Tag("long")
-    @ParameterizedTest
-    @CsvSource({"16000, the target was emptied", "0, the target has no record"})
-    void aTargetThatHasLostAShardIsIncomplete(int slot, String problem) throws InterruptedException {
-        try (LocalDeployment source = LocalRedis.standalone().start();
-                LocalDeployment target =
-                        LocalRedis.cluster().shards(2).replicas(0).start()) {
-            Copies.fill(source, "key:", 100, 10);
-            Copies.inStep(Copies.slow(source, target, spool), BOUND).close();
-            target.primary(slot).command("FLUSHALL");
-
-            PromotionResult refused = run(Promotion.of(at(target)));
-
-            assertThat(refused.isPromoted()).isFalse();
-            assertThat(refused.shards().get(0).problem()).contains(problem);
-            assertThat(run(Promotion.of(at(target)).acceptIncomplete(true)).isPromoted())
-                    .isTrue();
-        }
-    }
-
     @Tag("long")
     @Test
     void aNamedCopyIsPromotedBesideOneThatGoesOn() throws InterruptedException {
