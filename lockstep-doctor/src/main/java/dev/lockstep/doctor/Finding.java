@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,6 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param matters the impact: what is lost or stale because of it, and when
  * @param cure how to fix it. Each {@code redis-cli} command has a line of its own, uses the URI's user and TLS settings, and takes the
  *     password from {@code REDISCLI_AUTH}. A command that risks data or changes a limit is commented out with {@code #}
+ * @param text the same texts, for translation
+ * @param awaitsFailover whether it is only a consequence of a {@code no-primary} finding, which the expected failover will resolve
  */
 public record Finding(
         String code,
@@ -22,13 +25,70 @@ public record Finding(
         @Nullable String server,
         String seen,
         String matters,
-        String cure) {
+        String cure,
+        Text text,
+        boolean awaitsFailover) {
+
+    /**
+     * The texts of a finding.
+     *
+     * @param fix lines, of which the first is a summary that makes sense alone
+     */
+    public record Text(Message where, Message problem, Message risk, Message fix) {}
+
+    /** A finding whose texts cannot be translated. */
+    public Finding(
+            String code,
+            Severity severity,
+            String where,
+            @Nullable String shard,
+            @Nullable String server,
+            String seen,
+            String matters,
+            String cure) {
+        this(
+                code,
+                severity,
+                where,
+                shard,
+                server,
+                seen,
+                matters,
+                cure,
+                new Text(
+                        Message.verbatim(where),
+                        Message.verbatim(seen),
+                        Message.verbatim(matters),
+                        Message.verbatim(cure)),
+                false);
+    }
+
+    /** A finding with the English of these texts. */
+    public static Finding of(
+            String code, Severity severity, @Nullable String shard, @Nullable String server, Text text) {
+        return new Finding(
+                code,
+                severity,
+                text.where.toString(),
+                shard,
+                server,
+                text.problem.toString(),
+                text.risk.toString(),
+                text.fix.toString(),
+                text,
+                false);
+    }
+
+    /** The same finding, as a consequence of a failover that is expected. */
+    public Finding awaitingFailover() {
+        return new Finding(code, severity, where, shard, server, seen, matters, cure, text, true);
+    }
 
     Finding withCure(String other) {
         return new Finding(code, severity, where, shard, server, seen, matters, other);
     }
 
     Finding asNote() {
-        return new Finding(code, Severity.NOTE, where, shard, server, seen, matters, cure);
+        return new Finding(code, Severity.NOTE, where, shard, server, seen, matters, cure, text, awaitsFailover);
     }
 }

@@ -43,6 +43,7 @@ final class NativeHints implements RuntimeHintsRegistrar {
             hints.proxies().registerJdkProxy(type);
             hints.reflection().registerType(type, MemberCategory.INVOKE_PUBLIC_METHODS);
         }
+        hints.resources().registerPattern("dev/lockstep/topology/messages.properties");
         hints.reflection()
                 .registerType(
                         LettuceConnectionFactory.class,
