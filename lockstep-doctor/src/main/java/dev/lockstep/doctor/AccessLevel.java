@@ -1,5 +1,8 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message.Separator;
+import dev.lockstep.topology.Message;
+import java.util.ArrayList;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ShellText;
@@ -43,7 +46,7 @@ enum AccessLevel {
      * Rewrites the redis-cli commands of a fix, commented-out ones included, to log in as {@code $REDIS_ADMIN} if the current user may lack
      * the permission.
      */
-    static String withAdminUser(ObservedFacts facts, String fix) {
+    static Message withAdminUser(ObservedFacts facts, Message fix) {
         Deployment deployment = facts.deployment();
         boolean needed = facts.servers().anyMatch(server -> server.accessLevel() == READ_ONLY)
                 || (deployment.username() != null
@@ -66,16 +69,19 @@ enum AccessLevel {
                 .replaceAll(match ->
                         targetsSentinel(facts, match.group(1)) ? "$0" : "$1" + Matcher.quoteReplacement(adminOptions));
         // A "decision" is a commented-out command: unwrap it, rewrite it, and comment it out again.
-        String lines = fix.lines()
-                .map(line -> ShellText.isDecision(line)
-                        ? ShellText.decision(rewrite.apply(ShellText.commandOf(line)))
-                        : rewrite.apply(line))
-                .collect(Collectors.joining("\n"));
-        return lines.equals(fix)
-                ? fix
-                : "If the user " + user
-                        + " may not change servers, set REDIS_ADMIN to one that may, and REDISCLI_AUTH to its"
-                        + " password.\n" + lines;
+        List<Message> original = fix.split(Separator.LINE).toList();
+        List<Message> lines = new ArrayList<>();
+        for (Message line : original) {
+            String text = line.toString();
+            String rewritten = ShellText.isDecision(text)
+                    ? ShellText.decision(rewrite.apply(ShellText.commandOf(text)))
+                    : rewrite.apply(text);
+            lines.add(rewritten.equals(text) ? line : Message.verbatim(rewritten));
+        }
+        if (!lines.equals(original)) {
+            lines.add(1, Message.of("doctor.fix.admin-user", user));
+        }
+        return Message.join(Separator.LINE, lines);
     }
 
     private static boolean targetsSentinel(ObservedFacts facts, String call) {

@@ -4,6 +4,8 @@ import static dev.lockstep.doctor.Query.CLOCK;
 import static dev.lockstep.doctor.Query.INFO;
 import static dev.lockstep.doctor.Query.SETTINGS;
 
+import dev.lockstep.topology.Message.Separator;
+import dev.lockstep.topology.Message;
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.doctor.internal.NoPrimary;
 import dev.lockstep.topology.NodeAddress;
@@ -50,14 +52,7 @@ final class AvailabilityRules {
     private static void noPrimary(ObservedFacts facts, Reporter reporter) {
 
         if (!facts.discoveryError().isEmpty()) {
-            FixText fixes = facts.shards().stream()
-                    .flatMap(shard -> OutageFixes.forUnreachablePrimary(facts, shard).stream())
-                    .collect(FixText.joining());
-            reporter.error(
-                    Location.DEPLOYMENT,
-                    facts.discoveryError(),
-                    NoPrimary.IMPACT,
-                    fixes.isEmpty() ? FixText.of("Fix what is named here; other findings may say why") : fixes);
+            noPrimaryFound(facts, reporter);
             return;
         }
         EndpointProbe.ProxyFailure proxyFailure = facts.trials().proxyFailure();
@@ -66,27 +61,16 @@ final class AvailabilityRules {
                     proxyFailure.failedKeys() == EndpointProbe.PROXY_TEST_KEYS
                             ? Location.DEPLOYMENT
                             : facts.shards().get(0).where(),
-                    "no primary answers behind the proxy for " + proxyFailure.failedKeys() + " of "
-                            + EndpointProbe.PROXY_TEST_KEYS + " keys that were tried: " + proxyFailure.error(),
-                    "No application can read or write the keys of that server",
-                    "See why the proxy cannot use its servers");
+                    Message.of("doctor.no-primary.proxy", proxyFailure.failedKeys(), EndpointProbe.PROXY_TEST_KEYS, proxyFailure.error()),
+                    Message.of("doctor.no-primary.proxy.risk"),
+                    Message.of("doctor.no-primary.proxy.fix"));
         }
         for (ShardServers shard : facts.shards()) {
             Server primary = shard.primary();
-            if (primary != null && primary.node().reachable()) {
+            if (shard.hasReachablePrimary()) {
                 continue;
             }
-            boolean cluster = facts.isCluster();
             boolean hasNoSlots = shard.shard().slots().isEmpty();
-            String shardSuffix;
-            if (!cluster) {
-                shardSuffix = "";
-            } else if (hasNoSlots) {
-                shardSuffix = " of shard " + shard.name();
-            } else {
-                shardSuffix = " for slots " + SlotRange.text(shard.shard().slots());
-            }
-
             // While it loads, a server reports an unrelated replication ID, and so does not count as the primary.
             Optional<Server> loading = shard.all()
                     .filter(server -> server.isPrimary() && server.info().is("loading", "1"))
@@ -94,13 +78,30 @@ final class AvailabilityRules {
             reporter.add(
                     hasNoSlots ? Severity.WARN : Severity.ERROR, // without slots it has no keys either
                     primary == null ? shard.where() : primary.where(),
-                    loading.map(server -> server.where() + " is loading its data, so no primary serves" + shardSuffix)
-                            .orElse(NoPrimary.describe(shardSuffix, primary == null ? null : primary.node())),
-                    hasNoSlots ? "No key is concerned" : NoPrimary.IMPACT,
+                    loading.map(server -> NoPrimary.inShard(shard.shard(), facts.isCluster(), Message.of("doctor.no-primary.loading", server.where())))
+                            .orElse(NoPrimary.describe(shard.shard(), facts.isCluster())),
+                    hasNoSlots ? Message.of("doctor.no-primary.no-slots.risk") : NoPrimary.RISK,
                     loading.map(server -> FixText.of(WriteCheck.LOADING_FIX))
-                            .or(() -> OutageFixes.forUnreachablePrimary(facts, shard))
+                            .or(() -> OutageFixes.forOutage(facts, shard))
                             .orElse(FixText.of(NoPrimary.FIX)));
         }
+    }
+
+    private static void noPrimaryFound(ObservedFacts facts, Reporter reporter) {
+        FixText fixes = facts.shards().stream()
+                .flatMap(shard -> OutageFixes.forOutage(facts, shard).stream())
+                .collect(FixText.joining());
+        // The discovery error lists every server, which an ordinary failover does not call for.
+        Message problem = facts.shards().stream()
+                .filter(shard -> FailoverForecast.isExpected(facts, shard))
+                .findFirst()
+                .map(shard -> NoPrimary.describe(shard.shard(), facts.isCluster()))
+                .orElse(facts.discoveryError());
+        reporter.error(
+                Location.DEPLOYMENT,
+                problem,
+                NoPrimary.RISK,
+                fixes.isEmpty() ? FixText.of(Message.of("doctor.no-primary.discovery.fix")) : fixes);
     }
 
     private static void writesRefused(ObservedFacts facts, Reporter reporter) {
@@ -111,8 +112,8 @@ final class AvailabilityRules {
                     for (WriteCheck.Refusal refusal : facts.writeCheck(primary).refusals()) {
                         reporter.error(
                                 primary.where(),
-                                "primary " + primary.where() + " refuses writes. " + refusal.error(),
-                                "Whoever writes gets this error",
+                                Message.of("doctor.writes-refused", primary.where(), refusal.error()),
+                                Message.of("doctor.writes-refused.risk"),
                                 refusal.fix());
                     }
                 });
@@ -130,32 +131,23 @@ final class AvailabilityRules {
                         boolean inSync = shard.shard().hasInStep(replica.node());
                         reporter.warn(
                                 replica.where(),
-                                "replica " + replica.where()
-                                        + describeUnreachable(
-                                                replica.node().wasProbed(),
-                                                replica.node().problem())
-                                        + LossRules.describeFailingFullSyncs(shard, replica),
+Message.join(Separator.SEMICOLON, describeUnreachable(Message.of("doctor.where.replica", replica.where()), replica.node().wasProbed(), replica.node().problemMessage()), LossRules.describeFailingFullSyncs(shard, replica)),
                                 inSync
-                                        ? "Clients on this machine cannot read from it, or reach it once"
-                                                + " it is the primary"
-                                        : "It can neither serve nor take over",
+                                        ? Message.of("doctor.replica-down.in-sync.risk")
+                                        : Message.of("doctor.replica-down.risk"),
                                 inSync
-                                        ? "Have it announce an address that all clients reach"
+                                        ? FixText.of(Message.of("doctor.replica-down.in-sync.fix"))
                                         : OutageFixes.forRunningServer(replica).orElseGet(() -> startOrForget(facts)));
                     });
         }
     }
 
-    private static String startOrForget(ObservedFacts facts) {
-        return new FixText()
-                .add("Start it, or see why it is not reached from here. If it runs, its log says why")
-                .add(SentinelRules.forgetReplicaFix(facts))
-                .toString();
+    private static FixText startOrForget(ObservedFacts facts) {
+        return FixText.of(Message.of("doctor.replica-down.fix")).add(SentinelRules.forgetReplicaFix(facts));
     }
 
-    /** Describes an unreachable server, as a phrase that follows its name. */
-    static String describeUnreachable(boolean polled, @Nullable String problem) {
-        return polled ? " does not answer: " + problem : " has not answered yet";
+    static Message describeUnreachable(Message server, boolean polled, @Nullable Message problem) {
+        return polled ? Message.of("doctor.server.unreachable", server, problem) : Message.of("doctor.server.not-polled", server);
     }
 
     private static void saveFailed(ObservedFacts facts, Reporter reporter) {
@@ -164,9 +156,8 @@ final class AvailabilityRules {
             if (!failedFields.isEmpty()) {
                 reporter.warn(
                         server.where(),
-                        server.where() + " could not save its data to disk (" + String.join(":err, ", failedFields)
-                                + ":err)",
-                        "A restart brings old data back, and as a primary it may refuse writes for it (MISCONF)",
+                        Message.of("doctor.save-failed", server.where(), String.join(":err, ", failedFields)),
+                        Message.of("doctor.save-failed.risk"),
                         facts.writeCheck(server).failedSaveFix());
             }
         });
@@ -178,10 +169,8 @@ final class AvailabilityRules {
             if (check.isNearlyFull() && check.usedBytes() <= check.maxMemoryBytes()) {
                 reporter.warn(
                         primary.where(),
-                        "primary " + primary.where() + " is nearly out of memory: it uses "
-                                + Server.formatBytes(check.usedBytes()) + " of "
-                                + Server.formatBytes(check.maxMemoryBytes()) + ", and evicts nothing",
-                        "Soon it refuses every write that needs memory (OOM)",
+                        Message.of("doctor.memory-full", primary.where(), Server.formatBytes(check.usedBytes()), Server.formatBytes(check.maxMemoryBytes())),
+                        Message.of("doctor.memory-full.risk"),
                         check.memoryFix());
             }
         });
@@ -195,12 +184,10 @@ final class AvailabilityRules {
                         Keyspace.of(primary.info().values()).stream().anyMatch(database -> database.expires() == 0))
                 .forEach(primary -> reporter.warn(
                         primary.where(),
-                        "primary " + primary.where() + " can evict nothing: maxmemory-policy is "
-                                + primary.settings().text("maxmemory-policy")
-                                + ", and no key of a database has a time to live",
-                        "It can evict none of them: once its memory is full, it refuses writes (OOM)",
+                        Message.of("doctor.nothing-to-evict", primary.where(), primary.settings().text("maxmemory-policy")),
+                        Message.of("doctor.nothing-to-evict.risk"),
                         new FixText()
-                                .add("Give keys a time to live")
+                                .add(Message.of("doctor.nothing-to-evict.fix"))
                                 .addOptIn(
                                         WriteCheck.EVICTION_CAVEAT,
                                         primary.configSetFix("maxmemory-policy", "allkeys-lru"))));
@@ -213,11 +200,9 @@ final class AvailabilityRules {
             if (connected >= maxClients - maxClients / 10) {
                 reporter.warn(
                         server.where(),
-                        server.where() + " is nearly out of connections: " + connected + " of " + maxClients
-                                + " are in use",
-                        "Soon it takes no more: neither applications, nor replicas, nor sentinels",
-                        FixText.ofOptIn(
-                                "Find the clients that open so many (CLIENT LIST). Or, to double the limit",
+                        Message.of("doctor.clients-full", server.where(), connected, maxClients),
+                        Message.of("doctor.clients-full.risk"),
+                        FixText.of(Message.of("doctor.clients-full.fix")).addOptIn(Message.of("doctor.clients-full.double"),
                                 server.configSetFix("maxclients", String.valueOf(2 * maxClients))));
             }
         });
@@ -233,8 +218,8 @@ final class AvailabilityRules {
                         && server.queryStatus().errors().values().stream().anyMatch(ErrorReplies::isMaxClients))
                 .forEach(server -> reporter.error(
                         server.where(),
-                        server.where() + " refuses further connections: max number of clients reached",
-                        "Neither applications, nor replicas, nor sentinels can open a new connection",
+                        Message.of("doctor.no-free-connection", server.where()),
+                        Message.of("doctor.no-free-connection.risk"),
                         OutageFixes.forMaxClients(server)));
     }
 
@@ -243,20 +228,18 @@ final class AvailabilityRules {
                 .filter(server -> facts.trials().splitBrainAddresses().contains(server.address()))
                 .forEach(server -> reporter.error(
                         server.where(),
-                        "new connections to " + server.address() + " reach two primaries with different data",
-                        "Applications read and write on either one. The one that is made a replica loses all that only it has",
-                        "See which of them has the data, and take the other one out of the load balancer"));
+                        Message.of("doctor.two-primaries", server.address()),
+                        Message.of("doctor.split-brain.risk"),
+                        Message.of("doctor.two-primaries.fix")));
     }
 
     private static void twoDeployments(ObservedFacts facts, Reporter reporter) {
         for (NodeAddress stray : facts.strayAddresses()) {
             reporter.error(
-                    new Location(null, stray.toString(), stray.toString()),
-                    "the addresses lead to two deployments: " + stray
-                            + " belongs to another one, which is not examined",
-                    "A client that asks this address may read and write the data of the other deployment",
-                    "Remove the address from all URIs, or correct its DNS record."
-                            + " Do not join the two deployments: one would lose its data");
+                    Location.ofServer(null, stray),
+                    Message.of("doctor.two-deployments", stray),
+                    Message.of("doctor.two-deployments.risk"),
+                    Message.of("doctor.two-deployments.fix"));
         }
     }
 
@@ -265,10 +248,9 @@ final class AvailabilityRules {
                 .filter(server -> facts.trials().loadBalancedAddresses().contains(server.address()))
                 .forEach(server -> reporter.note(
                         server.where(),
-                        "new connections to " + server.address() + " reach several servers",
-                        "Lockstep dials until it has the primary. Other clients may write to a replica (READONLY),"
-                                + " and a line of redis-cli may change another server than it is meant for",
-                        "Give other clients, and the doctor, an address that leads only to the primary"));
+                        Message.of("doctor.address-spreads", server.address()),
+                        Message.of("doctor.address-spreads.risk"),
+                        Message.of("doctor.address-spreads.fix")));
     }
 
     private static void openToAll(ObservedFacts facts, Reporter reporter) {
@@ -277,9 +259,9 @@ final class AvailabilityRules {
                         && !server.address().isLoopback())
                 .forEach(server -> reporter.error(
                         server.where(),
-                        server.where() + " serves clients that have not logged in, and protected-mode is no",
-                        "Any client that reaches its port can read, change and delete everything",
-                        "Give all servers the same requirepass and masterauth, and bind them to an inner network"));
+                        Message.of("doctor.open-to-all", server.where()),
+                        Message.of("doctor.open-to-all.risk"),
+                        Message.of("doctor.open-to-all.fix")));
     }
 
     private static void clocksApart(ObservedFacts facts, Reporter reporter) {
@@ -295,10 +277,9 @@ final class AvailabilityRules {
         if (skewMillis >= MAX_CLOCK_SKEW_MILLIS) {
             reporter.warn(
                     last.where(),
-                    "the clock of " + last.where() + " is " + skewMillis + " ms ahead of that of " + first.where(),
-                    "Each server expires keys by its own clock, so after a failover they expire this"
-                            + " much earlier or later",
-                    "Let chrony or ntpd set the clocks of all machines");
+                    Message.of("doctor.clocks-apart", last.where(), skewMillis, first.where()),
+                    Message.of("doctor.clocks-apart.risk"),
+                    Message.of("doctor.clocks-apart.fix"));
         }
     }
 }

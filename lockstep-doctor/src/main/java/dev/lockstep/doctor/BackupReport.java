@@ -1,5 +1,7 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message.Separator;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.RedisCli;
 import java.time.Duration;
 import java.time.Instant;
@@ -101,9 +103,9 @@ public record BackupReport(
         all.add(finding(
                 "backup-stale",
                 folder,
-                sentences[0],
-                "A restore would lack the application's latest writes",
-                sentences[sentences.length - 1] + "."));
+                Message.verbatim(sentences[0]),
+                Message.of("doctor.backup.stale.risk"),
+                Message.verbatim(sentences[sentences.length - 1])));
         return withFindings(List.copyOf(all));
     }
 
@@ -121,8 +123,8 @@ public record BackupReport(
         if (latest == null) {
             findings.add(noBackupFinding(
                     folder,
-                    folder + " has no sound moment",
-                    "Read the log of lockstep backup. Its first moment comes once every shard has sent a snapshot."));
+                    Message.of("doctor.backup.empty", folder),
+                    Message.of("doctor.backup.empty.fix")));
         } else {
             // The clock of the machine that makes the backup may be ahead.
             secondsOld = Math.max(0, Duration.between(latest, now).toSeconds());
@@ -132,9 +134,9 @@ public record BackupReport(
                 findings.add(finding(
                         "backup-in-future",
                         folder,
-                        "the last sound moment in " + folder + " is " + latest + ", which is in the future",
-                        "Nobody would notice if the backup stopped",
-                        "Correct the clock of the machine that runs lockstep backup, and let it take a new moment."));
+                        Message.of("doctor.backup.future", folder, latest),
+                        Message.of("doctor.backup.unmonitored.risk"),
+                        Message.of("doctor.backup.future.fix")));
             }
         }
         if (upload != null && isBehind(upload, latest, maxAge, now)) {
@@ -142,20 +144,18 @@ public record BackupReport(
                     finding(
                             "backup-upload-behind",
                             folder,
-                            "the uploaded copy of " + folder + " " + describeProgress(upload)
-                                    + (upload.failure == null ? "" : ", and " + upload.failure),
-                            "The loss of this machine would cost all that the copy lacks",
-                            "Mend the program of --after; the log of lockstep backup has its output. If you upload no more, delete the file .uploaded in the folder."));
+                            Message.join(Separator.COLON, Message.of("doctor.backup.upload", folder, describeProgress(upload)), Message.verbatim(Objects.requireNonNullElse(upload.failure, ""))),
+Message.of("doctor.backup.upload.risk"),
+                            Message.of("doctor.backup.upload.fix")));
         }
         if (!content.damage.isEmpty()) {
             int others = content.damage.size() - 1;
             findings.add(finding(
                     "backup-damaged",
                     folder,
-                    content.damage.get(0) + (others == 0 ? "" : " (and " + others + " more like this)"),
-                    "The moments that need such a file cannot be restored",
-                    "Take the files from another copy of the backup. This line lists them:\nlockstep verify "
-                            + RedisCli.quoted(folder)));
+                    others == 0 ? Message.verbatim(content.damage.get(0)) : Message.of("doctor.backup.damaged.more", content.damage.get(0), others),
+                    Message.of("doctor.backup.damaged.risk"),
+                    FixText.of(Message.of("doctor.backup.damaged.fix")).addCommands("lockstep verify " + RedisCli.quoted(folder)).toMessage()));
         }
         return new BackupReport(
                 folder,
@@ -187,8 +187,8 @@ public record BackupReport(
                 || (latest != null && reaches.plus(lag).plus(tolerance).isBefore(latest));
     }
 
-    private static String describeProgress(Upload upload) {
-        return upload.reaches == null ? "has no moment" : "reaches up to " + upload.reaches;
+    private static Message describeProgress(Upload upload) {
+        return upload.reaches == null ? Message.of("doctor.backup.upload.none") : Message.of("doctor.backup.upload.reaches", upload.reaches);
     }
 
     /** The folder is missing, or no backup has been started in it. */
@@ -197,32 +197,37 @@ public record BackupReport(
                 folder,
                 noBackupFinding(
                         folder,
-                        "there is no backup in " + folder,
-                        "Start lockstep backup with this folder as --dir, or name the folder that it has."));
+                        Message.of("doctor.backup.absent", folder),
+                        Message.of("doctor.backup.absent.fix")));
     }
 
     /** The folder may hold a backup, but the caller cannot tell. */
     public static BackupReport unreadable(String folder, String reason) {
+        return unreadable(folder, Message.verbatim(reason));
+    }
+
+    /** As above, with a reason that can be translated. */
+    public static BackupReport unreadable(String folder, Message reason) {
         return emptyReport(
                 folder,
                 finding(
                         "backup-unreadable",
                         folder,
                         reason,
-                        "Nobody would notice if the backup stopped",
-                        "Check the folder's disk. Run this command as the user of lockstep backup, and with the same release or a later one."));
+                        Message.of("doctor.backup.unmonitored.risk"),
+                        Message.of("doctor.backup.unreadable.fix")));
     }
 
     private static BackupReport emptyReport(String folder, Finding reason) {
         return new BackupReport(folder, null, null, null, null, null, null, List.of(reason));
     }
 
-    private static Finding noBackupFinding(String folder, String observed, String fix) {
+    private static Finding noBackupFinding(String folder, Message observed, Message fix) {
         return finding(
                 "no-backup",
                 folder,
                 observed,
-                "Data that is deleted by mistake or lost with its servers cannot be restored",
+                Message.of("doctor.backup.absent.risk"),
                 fix);
     }
 
@@ -230,28 +235,32 @@ public record BackupReport(
         return finding(
                 "backup-old",
                 folder,
-                "the last sound moment in " + folder + " is " + formatAge(secondsOld) + " old",
-                "A restore would lack all that was written since " + latest,
-                "Start lockstep backup again, or remove the cause that its log names. If it runs only at intervals, raise --backup-age.");
+                Message.of("doctor.backup.old", folder, formatAge(secondsOld)),
+                Message.of("doctor.backup.old.risk", latest),
+                Message.of("doctor.backup.old.fix"));
     }
 
-    private static Finding finding(String code, String folder, String observed, String impact, String fix) {
-        return new Finding(code, Severity.WARN, folder, null, null, observed, impact, fix);
+    private static Finding finding(String code, String folder, Message observed, Message impact, Message fix) {
+        return Finding.of(code, Severity.WARN, null, null, new Finding.Text(Message.verbatim(folder), observed, impact, fix));
     }
 
     /** One line for people. */
     public String summary() {
-        return "Backup in " + folder + ": "
-                + (ageSeconds == null
-                        ? "no sound moment is known"
-                        : "sound up to " + latest + ", " + formatAge(ageSeconds) + " ago, of " + deployment)
-                + (upload == null ? "" : ". The uploaded copy " + describeProgress(upload));
+        return summaryMessage().toString();
     }
 
-    private static String formatAge(long seconds) {
+    /** As {@link #summary}, for translation. */
+    public Message summaryMessage() {
+        Message state = ageSeconds == null
+                ? Message.of("doctor.backup.summary.none", folder)
+                : Message.of("doctor.backup.summary", folder, latest, formatAge(ageSeconds), deployment);
+        return upload == null ? state : Message.join(Separator.SEMICOLON, state, describeProgress(upload));
+    }
+
+    private static Message formatAge(long seconds) {
         if (seconds < 2 * 3_600) {
-            return seconds < 120 ? seconds + " s" : seconds / 60 + " min";
+            return seconds < 120 ? Message.of("doctor.unit.seconds", seconds) : Message.of("doctor.unit.minutes", seconds / 60);
         }
-        return seconds < 2 * 86_400 ? seconds / 3_600 + " h" : seconds / 86_400 + " days";
+        return seconds < 2 * 86_400 ? Message.of("doctor.unit.hours", seconds / 3_600) : Message.of("doctor.unit.days", seconds / 86_400);
     }
 }

@@ -4,6 +4,8 @@ import static dev.lockstep.doctor.Query.CLUSTER_INFO;
 import static dev.lockstep.doctor.Query.CLUSTER_NODES;
 import static dev.lockstep.doctor.Query.SETTINGS;
 
+import dev.lockstep.topology.Message;
+import java.util.function.BiFunction;
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.RedisCli;
@@ -52,20 +54,19 @@ final class ClusterRules {
      * Suggests {@code redis-cli --cluster fix}, but only if all nodes are reachable: it would hang on a frozen node, and reassign the slots
      * of a dead one.
      */
-    private static String slotFix(ObservedFacts facts) {
+    private static FixText slotFix(ObservedFacts facts) {
         boolean allReachable = facts.topology().shards().stream()
                 .flatMap(shard -> shard.nodes())
                 .allMatch(Node::reachable);
         return facts.servers()
                 .filter(server -> allReachable)
                 .findFirst()
-                .map(server -> FixText.ofOptIn(
-                        "If no resharding is under way: this moves keys, and asks before it gives a slot without an owner to a node",
+                .map(server -> FixText.of(Message.of("doctor.slots.fix")).addOptIn(Message.of("doctor.slots.fix.caveat"),
                         facts.cli()
                                 .cluster("fix "
                                         + RedisCli.quoted(server.address().toString()))))
                 .orElse(
-                        "Start the nodes that do not answer, or have the others forget them (CLUSTER FORGET). Then ask again");
+                        FixText.of(Message.of("doctor.slots.start-nodes")));
     }
 
     private static void uncoveredSlots(ObservedFacts facts, Reporter reporter) {
@@ -73,8 +74,8 @@ final class ClusterRules {
         if (hasKnownShards(facts) && !missing.isEmpty()) {
             reporter.error(
                     Location.CLUSTER,
-                    "no shard owns slots " + SlotRange.text(missing),
-                    "Calls to their keys fail; with cluster-require-full-coverage yes, the default, all calls do",
+                    Message.of("doctor.uncovered-slots", SlotRange.text(missing)),
+                    Message.of("doctor.uncovered-slots.risk"),
                     slotFix(facts));
         }
     }
@@ -84,17 +85,16 @@ final class ClusterRules {
                 .filter(Server::clusterDown)
                 .forEach(node -> reporter.error(
                         node.where(),
-                        node.where() + " takes its cluster to be down",
-                        "Calls to it fail (CLUSTERDOWN)",
-                        "If no other finding says why: see whether it reaches the other nodes at their cluster ports, mostly"
-                                + " 10000 above the others"));
+                        Message.of("doctor.cluster-down", node.where()),
+                        Message.of("doctor.cluster-down.risk"),
+                        Message.of("doctor.cluster-down.fix")));
     }
 
     private static void openSlots(ObservedFacts facts, Reporter reporter) {
         reportSlots(
                 facts.slotAnomalies().migrating(),
-                " has not finished moving slots ",
-                "Their keys lie on two nodes, and commands with several of them fail",
+                (node, slots) -> Message.of("doctor.open-slots", node, slots),
+                Message.of("doctor.open-slots.risk"),
                 facts,
                 reporter);
     }
@@ -102,8 +102,8 @@ final class ClusterRules {
     private static void disputedSlots(ObservedFacts facts, Reporter reporter) {
         reportSlots(
                 facts.slotAnomalies().disputed(),
-                " names another owner than most nodes do for slots ",
-                "The nodes redirect applications to each other, and some write to a node that loses the slot",
+                (node, slots) -> Message.of("doctor.disputed-slots", node, slots),
+                Message.of("doctor.disputed-slots.risk"),
                 facts,
                 reporter);
     }
@@ -115,10 +115,10 @@ final class ClusterRules {
                 reporter.note(
                         node.where(),
                         migration.isImport()
-                                ? node.where() + " is importing slots " + slots
-                                : node.where() + " is exporting slots " + slots,
-                        "A failover of this shard aborts the atomic slot migration",
-                        "Wait for its end before a switchover or a restart");
+                                ? Message.of("doctor.slot-migration.import", node.where(), slots)
+                                : Message.of("doctor.slot-migration.export", node.where(), slots),
+                        Message.of("doctor.slot-migration.risk"),
+                        Message.of("doctor.slot-migration.fix"));
             }
         });
     }
@@ -129,20 +129,20 @@ final class ClusterRules {
                 && facts.servers().anyMatch(node -> node.settings().number("cluster-databases", 1) > 1)) {
             reporter.note(
                     Location.CLUSTER,
-                    "the cluster has several databases",
-                    "An atomic slot migration of Valkey 9.1 can put concurrent writes into the wrong database",
-                    "Move slots key by key, not with CLUSTER MIGRATESLOTS");
+                    Message.of("doctor.cluster-databases"),
+                    Message.of("doctor.cluster-databases.risk"),
+                    Message.of("doctor.cluster-databases.fix"));
         }
     }
 
     private static void reportSlots(
-            Map<String, BitSet> slotsByNode, String observed, String impact, ObservedFacts facts, Reporter reporter) {
+            Map<String, BitSet> slotsByNode, BiFunction<Location, String, Message> problem, Message impact, ObservedFacts facts, Reporter reporter) {
         facts.servers().forEach(node -> {
             BitSet slots = slotsByNode.get(node.address().toString());
             if (slots != null) {
                 reporter.error(
                         node.where(),
-                        node.where() + observed + SlotRange.text(SlotRange.of(slots)),
+                        problem.apply(node.where(), SlotRange.text(SlotRange.of(slots))),
                         impact,
                         slotFix(facts));
             }
@@ -156,9 +156,9 @@ final class ClusterRules {
         if (hasKnownShards(facts) && owners < MIN_PRIMARIES) {
             reporter.warn(
                     Location.CLUSTER,
-                    "the cluster has too few primaries: " + owners + " own slots",
-                    "A failover needs the votes of a majority of them: when one dies, none is left to agree",
-                    "Have three or more: add-node of redis-cli --cluster, then rebalance");
+                    Message.of("doctor.few-primaries", owners),
+                    Message.of("doctor.few-primaries.risk"),
+                    Message.of("doctor.few-primaries.fix"));
         }
     }
 
@@ -171,14 +171,11 @@ final class ClusterRules {
             if (millis < MIN_NODE_TIMEOUT_MILLIS || millis > MAX_NODE_TIMEOUT_MILLIS) {
                 reporter.warn(
                         node.where(),
-                        node.where() + " takes a node for dead too "
-                                + (millis < MIN_NODE_TIMEOUT_MILLIS ? "soon" : "late") + ": cluster-node-timeout is "
-                                + millis + " ms",
+                        millis < MIN_NODE_TIMEOUT_MILLIS ? Message.of("doctor.node-timeout.low", node.where(), millis) : Message.of("doctor.node-timeout.high", node.where(), millis),
                         millis < MIN_NODE_TIMEOUT_MILLIS
-                                ? "A slow command looks like a dead node and causes a needless failover,"
-                                        + " which may lose writes"
-                                : "When a primary dies, no node serves its slots for that long",
-                        node.configSetFix("cluster-node-timeout", "5000"));
+                                ? Message.of("doctor.node-timeout.low.risk")
+                                : Message.of("doctor.node-timeout.high.risk"),
+                        node.summarizedConfigSetFix("cluster-node-timeout", "5000"));
             }
         });
     }

@@ -5,6 +5,8 @@ import static dev.lockstep.doctor.Query.INFO;
 import static dev.lockstep.doctor.Query.SETTINGS;
 import static dev.lockstep.doctor.Query.USERS;
 
+import dev.lockstep.topology.Message.Separator;
+import dev.lockstep.topology.Message;
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Equipment;
 import dev.lockstep.topology.RedisCli;
@@ -57,14 +59,13 @@ final class ConsistencyRules {
     private static void passwords(ObservedFacts facts, Reporter reporter) {
         for (ShardServers shard : facts.shards()) {
             Trials.Logins logins = facts.trials().logins().getOrDefault(shard.name(), Trials.Logins.FINE);
-            FixText fix = loginFix(shard, logins.fixes());
+            FixText fix = FixText.of(Message.of("doctor.passwords-differ.fix")).add(loginFix(shard, logins.fixes()));
             shard.all()
                     .filter(successor -> logins.refusals().containsKey(successor.address()))
                     .forEach(successor -> reporter.error(
                             successor.where(),
-                            "not all servers can log in at " + successor.where() + ": "
-                                    + String.join("; ", logins.refusals().getOrDefault(successor.address(), List.of())),
-                            "While it is the primary, these cannot connect to it, and hold old data for good",
+                            Message.of("doctor.passwords-differ", successor.where(), Message.join(Separator.SEMICOLON, logins.refusalMessages().getOrDefault(successor.address(), List.of()))),
+                            Message.of("doctor.passwords-differ.risk"),
                             fix));
         }
     }
@@ -78,7 +79,7 @@ final class ConsistencyRules {
                 .toList();
         FixText fixText = new FixText();
         if (fixes.stream().anyMatch(fix -> fix.kind() == Fix.Kind.USERS)) {
-            fixText.add("After this, every user that can log in at the primary can log in at its replicas:");
+            fixText.add(Message.of("doctor.passwords-differ.users"));
         }
         for (Fix fix : fixes) {
             shard.all()
@@ -87,7 +88,7 @@ final class ConsistencyRules {
                             switch (fix.kind()) {
                                 case USERS -> server.withUserPersistStep(fix.line(), withQuotes);
                                 case SETTING -> server.withPersistStep(fix.line());
-                                case BY_HAND -> FixText.of(fix.line());
+                                case BY_HAND -> FixText.of(fix.lineMessage());
                             }));
         }
         // A failing login may be all that has kept a replica from syncing with a primary that restarted empty. If a
@@ -99,9 +100,7 @@ final class ConsistencyRules {
                 .findFirst()
                 .map(holder -> new FixText()
                         .addOptIn(
-                                "You must decide: " + holder.where() + " may have data that its primary lacks ("
-                                        + holder.keys() + " keys against " + primaryKeys
-                                        + "). To let it in, which replaces them by the primary's",
+                                Message.of("doctor.passwords-differ.overwrite", holder.where(), Server.formatKeys(holder.keys()), Server.formatKeys(primaryKeys)),
                                 fixText))
                 .orElse(fixText);
     }
@@ -151,13 +150,10 @@ final class ConsistencyRules {
                 reporter.warn(
                         replica.where(),
                         evicted
-                                ? "replica " + replica.where() + " has evicted " + evictions + " keys, and has only "
-                                        + replica.keys() + " of the " + primary.keys() + " keys of " + primary.where()
-                                : "replica " + replica.where() + " is in step by its offset, but has only "
-                                        + replica.keys() + " of the " + primary.keys() + " keys of " + primary.where(),
-                        "Replication does not bring them back. If it takes over, they are lost on all servers",
-                        "Have it take a full copy: while its primary runs, stop it, move its snapshot and its append-only files away,"
-                                + " and start it again");
+                                ? Message.of("doctor.replica-lacks-keys.evicted", replica.where(), Server.formatKeys(evictions), replica.keys(), primary.keys(), primary.where())
+                                : Message.of("doctor.replica-lacks-keys", replica.where(), replica.keys(), primary.keys(), primary.where()),
+                        Message.of("doctor.replica-lacks-keys.risk"),
+                        Message.of("doctor.replica-lacks-keys.fix"));
             }
         });
     }
@@ -181,18 +177,16 @@ final class ConsistencyRules {
             if (!lockedOut.isEmpty()) {
                 reporter.error(
                         replica.where(),
-                        "replica " + replica.where() + " lacks a user or a password of " + primary.where() + ": "
-                                + String.join(", ", lockedOut),
-                        "Servers do not replicate users. When it becomes the primary, applications with that login are locked out",
+                        Message.of("doctor.users-differ.missing", replica.where(), primary.where(), String.join(", ", lockedOut)),
+                        Message.of("doctor.users-differ.missing.risk"),
                         copyUsers(lockedOut, primary, replica));
             }
             List<String> differing = primary.usersAndModules().usersWithOtherRightsAt(replica.usersAndModules());
             if (!differing.isEmpty()) {
                 reporter.warn(
                         replica.where(),
-                        "replica " + replica.where() + " gives a user other permissions than " + primary.where()
-                                + " does: " + String.join(", ", differing),
-                        "When it becomes the primary, it may refuse calls that work now (NOPERM)",
+                        Message.of("doctor.users-differ.permissions", replica.where(), primary.where(), String.join(", ", differing)),
+                        Message.of("doctor.users-differ.permissions.risk"),
                         copyUsers(differing, primary, replica));
             }
         });
@@ -200,8 +194,7 @@ final class ConsistencyRules {
 
     private static FixText copyUsers(List<String> users, Server primary, Server replica) {
         FixText fix = new FixText()
-                .add("This adds the primary's passwords, and replaces the user's permissions with those at"
-                        + " the primary:");
+                .add(Message.of("doctor.users-differ.fix"));
         users.forEach(user -> fix.add(replica.withUserPersistStep(
                 primary.usersAndModules().copyUser(primary.cli(), user, primary.address(), replica.address()),
                 primary.usersAndModules().usersWithQuotes().stream()
@@ -216,10 +209,9 @@ final class ConsistencyRules {
             if (!missing.isEmpty()) {
                 reporter.warn(
                         replica.where(),
-                        "replica " + replica.where() + " lacks modules of " + primary.where() + ": "
-                                + String.join(", ", missing),
-                        "It cannot copy their keys, and does not know their commands when it becomes the primary",
-                        "Install them on its machine, give it the loadmodule lines of the primary, and restart it");
+                        Message.of("doctor.modules-differ", replica.where(), primary.where(), String.join(", ", missing)),
+                        Message.of("doctor.modules-differ.risk"),
+                        Message.of("doctor.modules-differ.fix"));
             }
         });
     }
@@ -232,7 +224,7 @@ final class ConsistencyRules {
                 .toList();
         Map<String, Server> holders = new TreeMap<>();
         primaries.forEach(primary -> primary.libraries().keySet().forEach(name -> holders.putIfAbsent(name, primary)));
-        String impact = "FCALL fails or gives other results for its keys, and for more keys after a resharding";
+        Message impact = Message.of("doctor.functions-differ.risk");
         holders.forEach((name, holder) -> {
             for (Server primary : primaries) {
                 String code = primary.libraries().get(name);
@@ -242,18 +234,14 @@ final class ConsistencyRules {
                 if (code == null) {
                     reporter.warn(
                             primary.where(),
-                            "primary " + primary.where() + " lacks the function library " + name + " of "
-                                    + holder.where(),
-                            impact,
-                            copyCommand);
+                            Message.of("doctor.functions-differ.missing", primary.where(), name, holder.where()),
+                            impact, FixText.of(Message.of("doctor.functions-differ.load")).addCommands(copyCommand));
                 } else if (!code.equals(holder.libraries().get(name))) {
                     reporter.warn(
                             primary.where(),
-                            "primary " + primary.where() + " has other code in the function library " + name + " than "
-                                    + holder.where(),
+                            Message.of("doctor.functions-differ.code", primary.where(), name, holder.where()),
                             impact,
-                            FixText.ofOptIn(
-                                    "You must decide which is newer. To lose this server's code",
+                            FixText.of(Message.of("doctor.functions-differ.choose")).addOptIn(Message.of("doctor.functions-differ.replace", primary.where()),
                                     copyCommand + " REPLACE"));
                 }
             }
@@ -269,11 +257,9 @@ final class ConsistencyRules {
                                     < RecommendedSettings.maxMemoryBytes(largest))
                             .forEach(server -> reporter.warn(
                                     server.where(),
-                                    server.where() + " may use less memory than " + largest.where()
-                                            + ": its maxmemory is "
-                                            + server.settings().text("maxmemory") + " bytes",
-                                    "As the primary it evicts keys or refuses writes that fit on the other one, so a failover changes what fits",
-                                    new RecommendedSettings(shard).maxMemoryFix())));
+                                    Message.of("doctor.memory-differs", server.where(), largest.where(), server.settings().text("maxmemory")),
+                                    Message.of("doctor.memory-differs.risk"),
+                                    FixText.of(Message.of("doctor.memory-differs.fix")).add(new RecommendedSettings(shard).maxMemoryFix()))));
         }
     }
 
@@ -281,7 +267,7 @@ final class ConsistencyRules {
         for (ShardServers shard : facts.shards()) {
             RecommendedSettings targets = new RecommendedSettings(shard);
             List<String> differing = new ArrayList<>();
-            FixText fix = new FixText();
+ FixText fix = FixText.of(Message.of("doctor.settings-differ.fix"));
             // The settings that affect applications but are not replicated, such as maxmemory-policy.
             for (String name : Equipment.SETTINGS) {
                 List<String> values = shard.all()
@@ -290,29 +276,28 @@ final class ConsistencyRules {
                         .sorted()
                         .toList();
                 FixText lines = name.equals(STARTUP_ONLY_SETTING)
-                        ? FixText.of(startupSettingFix(shard, targets))
+                        ? startupSettingFix(shard, targets)
                         : targets.fixFor(name);
                 if (values.size() > 1 && !lines.isEmpty()) {
-                    differing.add(name + " (" + String.join(" and ", values) + ")");
+                    differing.add(name + " (" + String.join(" / ", values) + ")");
                     fix.add(lines);
                 }
             }
             if (!differing.isEmpty()) {
                 reporter.warn(
                         shard.where(),
-                        "the servers of " + shard.where() + " differ in " + String.join(", ", differing),
-                        "After a failover the application meets other rules than before",
+                        Message.of("doctor.settings-differ", shard.where().label(), String.join(", ", differing)),
+                        Message.of("doctor.settings-differ.risk"),
                         fix);
             }
         }
     }
 
-    private static String startupSettingFix(ShardServers shard, RecommendedSettings targets) {
+    private static FixText startupSettingFix(ShardServers shard, RecommendedSettings targets) {
         return shard.all()
                 .filter(server ->
                         !server.settings().is(STARTUP_ONLY_SETTING, targets.valueFor(STARTUP_ONLY_SETTING, server)))
-                .map(server -> "In the file of " + server.where() + ", before a restart: " + STARTUP_ONLY_SETTING + " "
-                        + FixText.sanitize(targets.valueFor(STARTUP_ONLY_SETTING, server)))
-                .collect(Collectors.joining("\n"));
+                .map(server -> FixText.of(Message.of("doctor.settings-differ.at-startup", server.where(), STARTUP_ONLY_SETTING, FixText.sanitize(targets.valueFor(STARTUP_ONLY_SETTING, server)))))
+                .collect(FixText.joining());
     }
 }

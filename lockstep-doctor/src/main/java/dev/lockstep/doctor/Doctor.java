@@ -1,5 +1,7 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message;
+import java.util.Optional;
 import dev.lockstep.topology.Deployment;
 import java.util.List;
 
@@ -22,6 +24,13 @@ public final class Doctor {
     /** The codes of all findings about a deployment. */
     public static List<String> codes() {
         return Rule.all().stream().map(Rule::code).toList();
+    }
+
+    /** What the check with this code looks for, and why; empty for an unknown code. The codes of backups are known too. */
+    public static Optional<String> explain(String code) {
+        return codes().contains(code) || BackupReport.CODES.contains(code)
+                ? Optional.of(Message.of("doctor.explain." + code).toString())
+                : Optional.empty();
     }
 
     /** Asks all servers of the deployment, which takes a few seconds, and changes nothing. */

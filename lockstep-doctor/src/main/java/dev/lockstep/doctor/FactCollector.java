@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Electorate;
 import dev.lockstep.topology.Node;
@@ -31,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class FactCollector {
 
-    private static final String NOT_REACHED = "it is not reached";
+    private static final Message NOT_REACHED = Message.of("doctor.unchecked.unreachable");
 
     /** Polls the servers in the background, and so knows which exist and which are reachable. */
     private final TopologyWatcher watcher;
@@ -66,30 +67,29 @@ final class FactCollector {
             queries.removeAll(Set.of(Query.CLUSTER_NODES, Query.CLUSTER_INFO, Query.FUNCTIONS));
         }
         // Version 0 means that no primary has ever been found.
-        String problem = topology.version() == 0 ? watcher.problem() : "";
+        Message problem = topology.version() == 0 ? watcher.problemMessage() : Message.EMPTY;
+        // The forecast of a failover needs more, but only during an outage.
+        Set<Query> sentinelQueries = EnumSet.copyOf(queries);
+        if (!topology.shards().stream().allMatch(FactCollector::hasReachablePrimary)) {
+            sentinelQueries.add(Query.SENTINEL_MASTER);
+        }
         List<SentinelView> views = watcher.sentinels();
         NodeAddress namedPrimary = namedPrimary(views);
         List<CompletableFuture<ShardServers>> shards = topology.shards().stream()
                 .map(shard -> inspectShard(withInferredPrimary(shard, namedPrimary), queries, thorough))
                 .toList();
         List<CompletableFuture<Sentinel>> sentinels = views.stream()
-                .map(view -> inspectSentinel(view, queries, thorough))
+                .map(view -> inspectSentinel(view, sentinelQueries, thorough))
                 .toList();
         List<ShardServers> shardResults =
                 shards.stream().map(CompletableFuture::join).toList();
         List<Sentinel> sentinelResults =
                 sentinels.stream().map(CompletableFuture::join).toList();
-        // The topology is rebuilt with the inferred primaries. It keeps its list of unsupported client guarantees
-        // (unkeptPromises), and the subset caused by ACLs (deniedPromises). Electorate counts the reachable and the
-        // known sentinels.
+        // The topology is rebuilt with the inferred primaries.
         return new ObservedFacts(
                 deployment,
                 nowNanos,
-                new Topology(
-                        topology.version(),
-                        shardResults.stream().map(ShardServers::shard).toList(),
-                        topology.unkeptPromises(),
-                        topology.deniedPromises()),
+                Topology.withMessages(topology.version(), shardResults.stream().map(ShardServers::shard).toList(), topology.unkeptPromiseMessages(), topology.deniedPromises()),
                 problem,
                 shardResults,
                 sentinelResults,
@@ -121,7 +121,15 @@ final class FactCollector {
         return SlotAnomalies.of(tables);
     }
 
-    private CompletableFuture<ShardServers> inspectShard(Shard shard, Set<Query> queries, boolean thorough) {
+    private static boolean hasReachablePrimary(Shard shard) {
+        return shard.primary() != null && shard.primary().reachable();
+    }
+
+    private CompletableFuture<ShardServers> inspectShard(Shard shard, Set<Query> requested, boolean thorough) {
+        Set<Query> queries = EnumSet.copyOf(requested);
+        if (queries.contains(Query.CLUSTER_NODES) && !hasReachablePrimary(shard)) {
+            queries.add(Query.SETTINGS); // for cluster-node-timeout
+        }
         CompletableFuture<@Nullable Server> primary = shard.primary() == null
                 ? CompletableFuture.completedFuture(null)
                 : inspectDataNode(shard, shard.primary(), queries, thorough).thenApply(server -> server);
@@ -137,8 +145,7 @@ final class FactCollector {
     }
 
     private CompletableFuture<Server> inspectDataNode(Shard shard, Node node, Set<Query> queries, boolean thorough) {
-        String address = node.address().toString();
-        Location where = new Location(shard.name(), address, address);
+        Location where = Location.ofServer(shard.name(), node.address());
         // A hidden replica is listed under a cloud provider's internal address. It is not queried, because in this
         // network that address may belong to an unrelated server.
         boolean hidden = HiddenReplica.of(watcher.deployment(), shard, node).isPresent();
@@ -154,7 +161,7 @@ final class FactCollector {
     }
 
     private CompletableFuture<Sentinel> inspectSentinel(SentinelView view, Set<Query> queries, boolean thorough) {
-        Location where = new Location(null, view.address().toString(), "sentinel " + view.address());
+        Location where = Location.ofSentinel(view.address());
         Supplier<Sentinel> unreachable = () -> inspector.unreachable(where, view, NOT_REACHED);
         if (thorough) {
             return inspector.inspectSentinel(where, view, queries);

@@ -4,6 +4,7 @@ import static dev.lockstep.doctor.Query.COMMANDS;
 import static dev.lockstep.doctor.Query.INFO;
 import static dev.lockstep.doctor.Query.SETTINGS;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.HistoryGraph;
@@ -36,9 +37,8 @@ final class FailoverRules {
             Rule.ofConfig("renamed-commands", Set.of(COMMANDS), FailoverRules::renamedCommands),
             Rule.ofConfig("one-host", Set.of(), FailoverRules::oneHost));
 
-    private static final String CHECK_ADDRESSES =
-            "Their data is unrelated, so the addresses may lead to two deployments. If so, correct the URI or its DNS records."
-                    + " Make a server a replica only if it is yours, and you have saved its data";
+    private static final Message CHECK_ADDRESSES =
+            Message.of("doctor.unrelated.fix");
 
     private FailoverRules() {}
 
@@ -48,9 +48,9 @@ final class FailoverRules {
             if (primary != null && reportsRole(primary, Role.REPLICA)) {
                 reporter.warn(
                         primary.where(),
-                        "primary " + primary.where() + " says that it is a replica",
-                        "The shard takes no writes until one of its nodes is a primary",
-                        "Wait for the failover that is under way; if there is none, see the other findings");
+                        Message.of("doctor.wrong-role.primary", primary.where()),
+                        Message.of("doctor.wrong-role.primary.risk"),
+                        Message.of("doctor.wrong-role.primary.fix"));
             }
             if (!facts.discoveryError().isEmpty() || hasJustTakenOver(shard)) {
                 continue; // the right roles are unknown
@@ -62,15 +62,15 @@ final class FailoverRules {
                     .filter(second -> !second.equals(primary))
                     .forEach(second -> reporter.warn(
                             second.where(),
-                            "replica " + second.where() + " says that it is a primary",
-                            "Applications may write to either one. The one that is made a replica loses all that only it has",
+                            Message.of("doctor.wrong-role.replica", second.where()),
+                            Message.of("doctor.split-brain.risk"),
                             secondPrimaryFix(facts, primary, primaries)));
         }
     }
 
     private static FixText secondPrimaryFix(ObservedFacts facts, @Nullable Server primary, List<Server> primaries) {
         if (primary == null || !primaries.contains(primary) || facts.isCluster()) {
-            return FixText.of("If it lasts, see which of them has the data before you make the other one its replica");
+            return FixText.of(Message.of("doctor.wrong-role.replica.fix"));
         }
         return primaries.stream().anyMatch(other -> other.keys() > 0 && isUnrelatedSeed(facts, other, primary))
                 ? FixText.of(CHECK_ADDRESSES)
@@ -119,15 +119,11 @@ final class FailoverRules {
                         && shard.all().noneMatch(member -> member.address().equals(info.primary()))) {
                     reporter.warn(
                             replica.where(),
-                            "replica " + replica.where() + " follows another primary, " + info.primary(),
-                            "It serves that server's data, which replaces all data of " + shard.where()
-                                    + " if it takes over",
+                            Message.of("doctor.foreign-replica", replica.where(), info.primary()),
+                            Message.of("doctor.foreign-replica.risk", shard.where().label()),
                             isUnrelatedSeed(facts, replica, primary)
                                     ? FixText.of(CHECK_ADDRESSES)
-                                    : new FixText()
-                                            .addOptIn(
-                                                    "To replace its copy of " + info.primary()
-                                                            + ", which then has one replica fewer",
+                                    : FixText.of(Message.of("doctor.foreign-replica.fix", primary.where())).addOptIn(Message.of("doctor.foreign-replica.caveat", info.primary()),
                                                     PromotionCommands.optInIfTranslated(
                                                             facts,
                                                             PromotionCommands.replicaOf(replica, primary.address())))
@@ -166,12 +162,11 @@ final class FailoverRules {
                 Server first = shard.replicas().get(0);
                 reporter.error(
                         shard.where(),
-                        "no replica of " + shard.where() + " may take over: each has "
-                                + (cluster ? "cluster-replica-no-failover yes" : "replica-priority 0"),
-                        "When its primary dies, no replica takes over",
+                        Message.of("doctor.nobody-may-take-over", shard.where().label(), cluster ? "cluster-replica-no-failover yes" : "replica-priority 0"),
+                        Message.of("doctor.no-quorum.risk"),
                         cluster
-                                ? first.configSetFix("cluster-replica-no-failover", "no")
-                                : first.configSetFix("replica-priority", "100"));
+                                ? first.summarizedConfigSetFix("cluster-replica-no-failover", "no")
+                                : first.summarizedConfigSetFix("replica-priority", "100"));
             }
         }
     }
@@ -182,41 +177,36 @@ final class FailoverRules {
                         server.info().is("role", "slave") && server.settings().is("replica-read-only", "no"))
                 .forEach(replica -> reporter.warn(
                         replica.where(),
-                        "replica " + replica.where() + " takes writes: replica-read-only is no",
-                        "A client that writes to it by mistake gets OK. No other server has that write,"
-                                + " and the next full copy removes it",
-                        replica.configSetFix("replica-read-only", "yes")));
+                        Message.of("doctor.replica-writable", replica.where()),
+                        Message.of("doctor.replica-writable.risk"),
+                        replica.summarizedConfigSetFix("replica-read-only", "yes")));
     }
 
     private static void replicaDropsKeys(ObservedFacts facts, Reporter reporter) {
-        String impact =
-                "Its offset does not show that. Reads from it miss those keys, and they are lost if it takes over";
+        Message impact =
+                Message.of("doctor.replica-drops-keys.risk");
         for (Server server : possibleReplicas(facts).toList()) {
             if (server.settings().is("replica-ignore-maxmemory", "no")) {
-                FixText fix = server.configSetFix("replica-ignore-maxmemory", "yes");
+                FixText fix = server.summarizedConfigSetFix("replica-ignore-maxmemory", "yes");
                 if (server.settings().is("maxmemory", "0")) {
                     reporter.note(
                             server.where(),
-                            "as a replica, " + server.where()
-                                    + " would drop keys if it had a maxmemory: replica-ignore-maxmemory is no",
+                            Message.of("doctor.replica-drops-keys.no-limit", server.where()),
                             impact,
                             fix);
                 } else {
-                    String observed = server.settings().is("maxmemory-policy", "noeviction")
-                            ? "as a replica, " + server.where()
-                                    + " skips its primary's writes when it is full: replica-ignore-maxmemory is no"
-                            : "as a replica, " + server.where()
-                                    + " may evict keys by itself: replica-ignore-maxmemory is no";
+                    Message observed = server.settings().is("maxmemory-policy", "noeviction")
+                            ? Message.of("doctor.replica-drops-keys.skips", server.where())
+                            : Message.of("doctor.replica-drops-keys.evicts", server.where());
                     reporter.warn(server.where(), observed, impact, fix);
                 }
             }
             if (server.settings().is("repl-diskless-load", "flush-before-load")) {
                 reporter.warn(
                         server.where(),
-                        "as a replica, " + server.where()
-                                + " loses its keys if a full copy breaks off: repl-diskless-load is flush-before-load",
+                        Message.of("doctor.replica-drops-keys.flushes", server.where()),
                         impact,
-                        server.configSetFix("repl-diskless-load", "disabled"));
+                        server.summarizedConfigSetFix("repl-diskless-load", "disabled"));
             }
         }
     }
@@ -237,11 +227,9 @@ final class FailoverRules {
                 .filter(server -> !server.unknownCommands().isEmpty())
                 .forEach(server -> reporter.warn(
                         server.where(),
-                        server.where() + " does not know " + String.join(", ", new TreeSet<>(server.unknownCommands()))
-                                + " by name",
-                        "Sentinels use it in a failover, which fails unless each of them was told the other name",
-                        "For each sentinel: sentinel rename-command GROUP COMMAND OTHER_NAME in its file; or take"
-                                + " rename-command out of the server's and use ACL rules"));
+                        Message.of("doctor.renamed-commands", server.where(), String.join(", ", new TreeSet<>(server.unknownCommands()))),
+                        Message.of("doctor.renamed-commands.risk"),
+                        Message.of("doctor.renamed-commands.fix")));
     }
 
     private static void oneHost(ObservedFacts facts, Reporter reporter) {
@@ -260,9 +248,9 @@ final class FailoverRules {
             if (hosts.size() == 1 && shard.all().count() > 1) {
                 reporter.warn(
                         shard.where(),
-                        "all servers of " + shard.where() + " are on one machine, " + hosts.get(0),
-                        "When that machine dies, all copies of its data die together",
-                        "Move a replica to another machine");
+                        Message.of("doctor.one-host", shard.where().label(), hosts.get(0)),
+                        Message.of("doctor.one-host.risk"),
+                        Message.of("doctor.one-host.fix"));
             }
         }
     }

@@ -84,8 +84,19 @@ public record Finding(
         return new Finding(code, severity, where, shard, server, seen, matters, cure, text, true);
     }
 
-    Finding withCure(String other) {
-        return new Finding(code, severity, where, shard, server, seen, matters, other);
+    /** Whether this is an outage that the sentinels or the cluster are about to end, so that the advice is to wait. */
+    public boolean failoverExpected() {
+        return text.fix.contains(FailoverForecast.WAIT_ID);
+    }
+
+    /** The first line of the fix. */
+    public String fixSummary() {
+        return cure.lines().findFirst().orElse("");
+    }
+
+    Finding withFix(Message fix) {
+        Text other = new Text(text.where, text.problem, text.risk, fix);
+        return new Finding(code, severity, where, shard, server, seen, matters, fix.toString(), other, awaitsFailover);
     }
 
     Finding asNote() {

@@ -1,5 +1,7 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message.Separator;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.ShellText;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -10,18 +12,22 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Builds the text that tells the user how to fix a problem. It consists of sentences, shell commands that are safe to paste, and opt-in
- * commands, which are commented out.
+ * Builds the text that tells the user how to fix a problem. It consists of a summary, further sentences, shell commands that are safe to
+ * paste, and opt-in commands, which are commented out.
  */
 final class FixText {
 
-    private final List<String> lines = new ArrayList<>();
+    private final List<Message> lines = new ArrayList<>();
 
     /** The instructions that make each server's changes survive a restart. They are printed after all other lines. */
     private final Map<Location, PersistSteps.PersistStep> persistSteps = new LinkedHashMap<>();
 
-    static FixText of(String text) {
-        return new FixText().add(text);
+    static FixText of(Message sentence) {
+        return new FixText().add(sentence);
+    }
+
+    static FixText ofCommands(String commands) {
+        return new FixText().addCommands(commands);
     }
 
     /** Concatenates the fixes of a stream. */
@@ -34,20 +40,19 @@ final class FixText {
         return reply.replaceAll("\\p{Cc}+", " ");
     }
 
-    /** A fix that consists only of opt-in commands. */
-    static String ofOptIn(String caveat, String commands) {
-        return new FixText().addOptIn(caveat, commands).toString();
-    }
-
-    static FixText ofOptIn(String caveat, FixText commands) {
+    /** A part of a fix that consists only of opt-in commands. */
+    static FixText ofOptIn(Message caveat, FixText commands) {
         return new FixText().addOptIn(caveat, commands);
     }
 
-    /** Adds a sentence, or commands that lose no data and change no limit, even if a server dies between them. */
-    FixText add(String text) {
-        if (!text.isEmpty()) {
-            lines.add(text);
-        }
+    FixText add(Message sentence) {
+        lines.add(sentence);
+        return this;
+    }
+
+    /** Adds lines of commands that lose no data and change no limit, even if a server dies between them. */
+    FixText addCommands(String commands) {
+        commands.lines().map(Message::verbatim).forEach(lines::add);
         return this;
     }
 
@@ -62,18 +67,21 @@ final class FixText {
      * Adds commands that risk data or change a limit, after a caveat. They are commented out, so that pasting a whole report does not run
      * them.
      */
-    FixText addOptIn(String caveat, String commands) {
-        if (!commands.isEmpty()) {
-            lines.add(caveat + ":");
-            commands.lines().forEach(line -> lines.add(ShellText.isCommand(line) ? ShellText.decision(line) : line));
-        }
-        return this;
+    FixText addOptIn(Message caveat, String commands) {
+        return addOptIn(caveat, ofCommands(commands));
     }
 
     /** Appends another fix, with its commands commented out. */
-    FixText addOptIn(String caveat, FixText commands) {
+    FixText addOptIn(Message caveat, FixText commands) {
         commands.persistSteps.values().forEach(this::persist);
-        return addOptIn(caveat, String.join("\n", commands.lines));
+        if (!commands.isEmpty()) {
+            lines.add(Message.of("doctor.fix.caveat", caveat));
+            for (Message line : commands.lines) {
+                String text = line.toString();
+                lines.add(ShellText.isCommand(text) ? Message.verbatim(ShellText.decision(text)) : line);
+            }
+        }
+        return this;
     }
 
     /** Adds the step that persists a server's changes. Of two steps for one server, the one that waits for the AOF wins. */
@@ -86,9 +94,8 @@ final class FixText {
         return lines.isEmpty();
     }
 
-    @Override
-    public String toString() {
+    Message toMessage() {
         return Stream.concat(lines.stream(), persistSteps.values().stream().map(PersistSteps.PersistStep::text))
-                .collect(Collectors.joining("\n"));
+                .collect(Message.joining(Separator.LINE));
     }
 }

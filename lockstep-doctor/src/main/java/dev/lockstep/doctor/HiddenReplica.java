@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.ReplicationInfo;
@@ -56,8 +57,13 @@ public record HiddenReplica(
 
     /** Why it does not answer, for people. Unlike {@link Node#problem}, this advises no setting of a server. */
     public String explanation() {
+        return explanationMessage().toString();
+    }
+
+    /** As {@link #explanation}, for translation. */
+    public Message explanationMessage() {
         return listed == null
-                ? "its address cannot be reached from here, and no primary says how it is"
-                : "its address cannot be reached from here; its primary says that it is in step";
+                ? Message.of("doctor.hidden.unlisted")
+                : Message.of("doctor.hidden.in-sync");
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.ServerVersion;
 import java.util.List;
 import java.util.function.Predicate;
@@ -17,50 +18,49 @@ record KnownBug(
         Severity severity,
         Predicate<Server> affects,
         boolean affectsSentinels,
-        String description) {
+        Message description) {
 
-    private static final String AOF_TRUNCATION_TEXT =
-            "If it dies while it writes a transaction to its file, writes after the restart may be lost in the next one";
+    private static final Message AOF_TRUNCATION_TEXT =
+            Message.of("doctor.known-bug.aof-truncation");
 
-    private static final String AOF_SKIPPED_COMMANDS_TEXT =
-            "If its default user is restricted, it silently leaves out commands of its append-only file when it starts";
-    private static final String STALLED_CONNECTIONS_TEXT = "Connections may stall";
+    private static final Message AOF_SKIPPED_COMMANDS_TEXT =
+            Message.of("doctor.known-bug.aof-skipped");
+    private static final Message STALLED_CONNECTIONS_TEXT = Message.of("doctor.known-bug.stall");
 
     static final List<KnownBug> ALL = List.of(
             redis(
                     "6.2.4",
                     enabled("repl-diskless-sync"),
-                    "A primary may crash after a full copy of a replica was broken off"),
-            redis("6.2.6", KnownBug::replicates, "CLIENT PAUSE makes the replication offset of a replica wrong"),
-            ofSentinels("redis", "6.2.7", "In some containers sentinels cannot elect who carries out a failover"),
+                    Message.of("doctor.known-bug.diskless-crash")),
+            redis("6.2.6", KnownBug::replicates, Message.of("doctor.known-bug.pause-offset")),
+            ofSentinels("redis", "6.2.7", Message.of("doctor.known-bug.election")),
             redis(
                     "7.0.1",
                     KnownBug::replicates,
-                    "CONFIG REWRITE, which sentinels send in every failover, drops the lines include and rename-command from"
-                            + " the file of a server"),
+                    Message.of("doctor.known-bug.rewrite")),
             redis(
                     "7.0.5",
                     KnownBug::isClustered,
-                    "After a failover by hand a replica may try to follow itself, and crash"),
+                    Message.of("doctor.known-bug.self-replication")),
             redis(
                     "7.0.10",
                     KnownBug::replicates,
-                    "After large writes replicas may connect again and again (psync loops)"),
+                    Message.of("doctor.known-bug.psync-loop")),
             redis(
                     "7.0.13",
                     KnownBug::isClustered,
-                    "A slot that was moved may go back to its former node in a later failover, or when a node joins"),
-            redis("7.2.3", KnownBug::replicates, "Replicas keep deleted files open, until their disk is full"),
-            redis("7.2.6", KnownBug::isClustered, "Nodes of a cluster may crash"),
+                    Message.of("doctor.known-bug.slot-reverts")),
+            redis("7.2.3", KnownBug::replicates, Message.of("doctor.known-bug.open-files")),
+            redis("7.2.6", KnownBug::isClustered, Message.of("doctor.known-bug.cluster-crash")),
             redis("8.2.7", KnownBug::replicates, STALLED_CONNECTIONS_TEXT),
-            redis("8.6.2", KnownBug::replicates, "A replica may crash during a full copy"),
+            redis("8.6.2", KnownBug::replicates, Message.of("doctor.known-bug.resync-crash")),
             redis("8.6.4", KnownBug::replicates, STALLED_CONNECTIONS_TEXT),
             rareInValkey("8.0.11", enabled("appendonly"), AOF_TRUNCATION_TEXT),
             rareInValkey("8.0.11", enabled("appendonly"), AOF_SKIPPED_COMMANDS_TEXT),
             rareInValkey(
                     "8.1.2",
                     KnownBug::replicates,
-                    "While clients are paused, as in a planned failover, some commands may be executed all the same"),
+                    Message.of("doctor.known-bug.pause-ignored")),
             rareInValkey("8.1.10", enabled("appendonly"), AOF_TRUNCATION_TEXT),
             rareInValkey("8.1.10", enabled("appendonly"), AOF_SKIPPED_COMMANDS_TEXT),
             rareInValkey("9.0.6", enabled("appendonly"), AOF_TRUNCATION_TEXT),
@@ -68,25 +68,25 @@ record KnownBug(
             rareInValkey(
                     "9.1.1",
                     enabled("dual-channel-replication-enabled"),
-                    "Full copies fail if hashes have fields that expire"),
-            ofSentinels("valkey", "9.1.1", "A sentinel may crash in a coordinated failover"),
-            ofSentinels("valkey", "9.0.1", "If its user lacks +failover on the data nodes, no failover succeeds"),
+                    Message.of("doctor.known-bug.hash-ttl")),
+            ofSentinels("valkey", "9.1.1", Message.of("doctor.known-bug.sentinel-crash")),
+            ofSentinels("valkey", "9.0.1", Message.of("doctor.known-bug.failover-permission")),
             new KnownBug(
                     ServerVersion.parse("valkey 9.2.1"),
                     Severity.WARN,
                     enabled("dual-channel-replication-enabled"),
                     false,
-                    "A replica may take itself to be in step though its full copy was broken off"));
+                    Message.of("doctor.known-bug.false-sync")));
 
-    private static KnownBug redis(String fixedIn, Predicate<Server> affects, String description) {
+    private static KnownBug redis(String fixedIn, Predicate<Server> affects, Message description) {
         return new KnownBug(ServerVersion.parse("redis " + fixedIn), Severity.WARN, affects, false, description);
     }
 
-    private static KnownBug rareInValkey(String fixedIn, Predicate<Server> affects, String description) {
+    private static KnownBug rareInValkey(String fixedIn, Predicate<Server> affects, Message description) {
         return new KnownBug(ServerVersion.parse("valkey " + fixedIn), Severity.NOTE, affects, false, description);
     }
 
-    private static KnownBug ofSentinels(String product, String fixedIn, String description) {
+    private static KnownBug ofSentinels(String product, String fixedIn, Message description) {
         return new KnownBug(
                 ServerVersion.parse(product + " " + fixedIn), Severity.WARN, server -> false, true, description);
     }

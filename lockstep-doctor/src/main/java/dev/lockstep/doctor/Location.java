@@ -1,5 +1,7 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.NodeAddress;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -7,16 +9,28 @@ import org.jspecify.annotations.Nullable;
  *
  * @param shard the shard's name; null if none, or several
  * @param server the server's address; null if none, or several
- * @param name the display name
+ * @param label the display name. Its English is a finding's {@code where}, which programs compare
  */
-record Location(@Nullable String shard, @Nullable String server, String name) {
+record Location(@Nullable String shard, @Nullable String server, Message label) {
 
-    static final Location DEPLOYMENT = new Location(null, null, "the deployment");
-    static final Location CLUSTER = new Location(null, null, "the cluster");
-    static final Location SENTINELS = new Location(null, null, "the sentinels");
+    static final Location DEPLOYMENT = new Location(null, null, Message.of("doctor.where.deployment"));
+    static final Location CLUSTER = new Location(null, null, Message.of("doctor.where.cluster"));
+    static final Location SENTINELS = new Location(null, null, Message.of("doctor.where.sentinels"));
+
+    static Location ofServer(@Nullable String shard, NodeAddress address) {
+        return new Location(shard, address.toString(), Message.verbatim(address.toString()));
+    }
+
+    static Location ofSentinel(NodeAddress address) {
+        return new Location(null, address.toString(), Message.of("doctor.where.sentinel", address));
+    }
+
+    String name() {
+        return label.toString();
+    }
 
     @Override
     public String toString() {
-        return name;
+        return name();
     }
 }

@@ -3,6 +3,8 @@ package dev.lockstep.doctor;
 import static dev.lockstep.doctor.Query.INFO;
 import static dev.lockstep.doctor.Query.SETTINGS;
 
+import dev.lockstep.topology.Message.Separator;
+import dev.lockstep.topology.Message;
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
@@ -54,25 +56,25 @@ final class LossRules {
         facts.primaries().forEach(primary -> {
             ReplicationInfo replication = primary.node().info();
             long offset = replication == null ? 0 : replication.position().offset();
-            List<String> replicas = new ArrayList<>();
+            List<Message> replicas = new ArrayList<>();
             long minLagBytes = Long.MAX_VALUE;
             long minAckAgeSeconds = Long.MAX_VALUE;
             for (ReplicationInfo.AttachedReplica replica : primary.onlineReplicas()) {
                 long lagBytes = Math.max(0, offset - replica.offset());
                 long ackAgeSeconds = Math.max(0, replica.lagSeconds());
-                replicas.add("replica " + replica.address() + " lacks " + Server.formatBytes(lagBytes) + ", heard of "
-                        + ackAgeSeconds + " s ago");
+                replicas.add(Message.of("doctor.loss-now", replica.address(), Server.formatBytes(lagBytes), ackAgeSeconds));
                 minLagBytes = Math.min(minLagBytes, lagBytes);
                 minAckAgeSeconds = Math.min(minAckAgeSeconds, ackAgeSeconds);
             }
             if (replicas.isEmpty()) {
                 return;
             }
-            String impact = "If it died now, the last " + Server.formatBytes(minLagBytes)
-                    + " that it has acknowledged would be lost, or more";
-            String fix = "For writes that must not be lost, use Durability.replicas(1) or WAIT";
+            Message impact = minLagBytes == 0
+                    ? Message.of("doctor.loss-now.risk.in-sync")
+                    : Message.of("doctor.loss-now.risk", Server.formatBytes(minLagBytes));
+            FixText fix = FixText.of(Message.of("doctor.loss-now.fix"));
             Severity severity = minAckAgeSeconds >= ACK_AGE_WARNING_SECONDS ? Severity.WARN : Severity.NOTE;
-            reporter.add(severity, primary.where(), String.join("; ", replicas), impact, fix);
+            reporter.add(severity, primary.where(), Message.join(Separator.SEMICOLON, replicas), impact, fix);
         });
     }
 
@@ -86,8 +88,8 @@ final class LossRules {
                     || !primary.onlineReplicas().isEmpty()) {
                 continue;
             }
-            String observed = "primary " + primary.where() + " has no replica online";
-            String impact = "When it dies, no replica takes over, and what its disk does not hold is gone";
+            Message observed = Message.of("doctor.no-replica", primary.where());
+            Message impact = Message.of("doctor.no-replica.risk");
             String line = facts.isCluster()
                     ? facts.cli()
                             .cluster("add-node NEW_HOST:6379 "
@@ -98,9 +100,8 @@ final class LossRules {
                                     "REPLICAOF "
                                             + RedisCli.quoted(primary.address().host()) + " "
                                             + primary.address().port());
-            FixText fix = FixText.ofOptIn(
-                    "Start a server with the same settings, and put its address in here. It loses what keys it has",
-                    PromotionCommands.optInIfTranslated(facts, FixText.of(line)));
+            FixText fix = FixText.of(Message.of("doctor.no-replica.fix")).addOptIn(Message.of("doctor.no-replica.attach"),
+                    PromotionCommands.optInIfTranslated(facts, FixText.ofCommands(line)));
             reporter.add(standalone ? Severity.NOTE : Severity.WARN, primary.where(), observed, impact, fix);
         }
     }
@@ -117,34 +118,32 @@ final class LossRules {
         if (info.syncInProgress()) {
             reporter.warn(
                     replica.where(),
-                    "replica " + replica.where() + " is receiving a full copy from its primary"
-                            + describeFailingFullSyncs(shard, replica),
-                    "Until that is done it cannot take over, and serves old data or none",
-                    "Wait for it; if it happens again and again, see its log, its disk, backlog-small and replica-buffer-small");
+                    Message.join(Separator.SEMICOLON, Message.of("doctor.replica-behind.resync", replica.where()), describeFailingFullSyncs(shard, replica)),
+                    Message.of("doctor.replica-behind.resync.risk"),
+                    Message.of("doctor.replica-behind.resync.fix"));
             return;
         }
-        String since = info.linkDownSeconds() < 0 ? "" : " for " + info.linkDownSeconds() + " s";
+        Message linkDown = info.linkDownSeconds() < 0
+                ? Message.of("doctor.replica-behind.link-down", replica.where())
+                : Message.of("doctor.replica-behind.link-down-for", replica.where(), info.linkDownSeconds());
         reporter.warn(
                 replica.where(),
-                "replica " + replica.where() + " has no link to its primary" + since
-                        + describeFailingFullSyncs(shard, replica) + "; its log says why",
-                "It serves old data, and lacks every write since if it takes over",
-                "The end of its log says why: mostly its masterauth, its disk, or an address that it does not reach ("
-                        + info.primary() + ")");
+                Message.join(Separator.SEMICOLON, linkDown, describeFailingFullSyncs(shard, replica)),
+Message.of("doctor.replica-behind.risk"),
+                Message.of("doctor.replica-behind.fix", info.primary()));
     }
 
-    /** A phrase to append to a message if the replica keeps requesting full syncs and has loaded none; otherwise empty. */
-    static String describeFailingFullSyncs(ShardServers shard, Server replica) {
+    /** A clause for a message if the replica keeps requesting full syncs and has loaded none; otherwise empty. */
+    static Message describeFailingFullSyncs(ShardServers shard, Server replica) {
         Server primary = shard.primary();
         ReplicationInfo primaryInfo = primary == null ? null : primary.node().info();
         if (primaryInfo == null) {
-            return "";
+            return Message.EMPTY;
         }
         boolean hasAcknowledgedNothing = primaryInfo.replicas().stream()
                 .anyMatch(attached -> attached.address().equals(replica.address()) && attached.offset() == 0);
         return hasAcknowledgedNothing && shard.hasRepeatedFullSyncs()
-                ? "; it has not loaded a full copy, and its primary has begun " + shard.fullSyncs() + " of them"
-                : "";
+                ? Message.of("doctor.replica-behind.repeated", shard.fullSyncs()) : Message.EMPTY;
     }
 
     private static void emptyRestart(ObservedFacts facts, Reporter reporter) {
@@ -155,14 +154,10 @@ final class LossRules {
                     // Process ID 1 indicates a container, which is usually restarted automatically.
                     boolean autoRestarted = primary.info().is("process_id", "1")
                             || !(supervisor.isEmpty() || supervisor.equals("no") || supervisor.equals("unknown"));
-                    String observed = "primary " + primary.where() + " keeps nothing on disk"
-                            + (autoRestarted ? ", and something restarts it by itself" : "")
-                            + ": save is empty, and appendonly is no";
-                    String impact = "If it is restarted before a replica has taken over, it comes back empty, and its"
-                            + " replicas empty themselves after it";
+                    Message observed = autoRestarted ? Message.of("doctor.empty-restart.supervised", primary.where()) : Message.of("doctor.empty-restart", primary.where());
+                    Message impact = Message.of("doctor.empty-restart.risk");
                     FixText fix = FixText.of(
-                                    "Start each server through guard.sh (docs/guard.md). No server shows that it is guarded, so then accept this finding with --accept empty-restart.\n"
-                                            + "Or turn persistence on, which needs room on the disks, and a fork of each server.")
+                                    Message.of("doctor.empty-restart.fix")).add(Message.of("doctor.empty-restart.details"))
                             .add(facts.recommendedSettings(primary).fixFor(RecommendedSettings.APPENDONLY));
                     reporter.add(
                             autoRestarted ? Severity.ERROR : Severity.WARN, primary.where(), observed, impact, fix);
@@ -175,11 +170,9 @@ final class LossRules {
                         && primary.settings().number("min-replicas-to-write", 0) == 0)
                 .forEach(primary -> reporter.note(
                         primary.where(),
-                        "primary " + primary.where() + " takes writes without any replica: min-replicas-to-write is 0",
-                        "If it is cut off from its replicas, it still acknowledges writes, and all of"
-                                + " them are lost when it is replaced",
-                        FixText.ofOptIn(
-                                "To refuse all writes whenever no replica is there",
+                        Message.of("doctor.no-fence", primary.where()),
+                        Message.of("doctor.no-fence.risk"),
+                        FixText.of(Message.of("doctor.no-fence.fix")).addOptIn(Message.of("doctor.no-fence.set"),
                                 primary.configSetFix(RecommendedSettings.MIN_REPLICAS_TO_WRITE, "1"))));
     }
 
@@ -192,12 +185,8 @@ final class LossRules {
                 reporter.add(
                         serious ? Severity.WARN : Severity.NOTE,
                         primary.where(),
-                        "primary " + primary.where() + " has too small a backlog: repl-backlog-size is "
-                                + Server.formatBytes(backlogBytes) + ", and it writes "
-                                + Server.formatBytes(primary.writeBytesPerSecond())
-                                + " a second",
-                        "A replica that was away for " + backlogBytes / Math.max(1, primary.writeBytesPerSecond())
-                                + " s has to copy everything, and cannot take over meanwhile",
+                        Message.of("doctor.backlog-small", primary.where(), Server.formatBytes(backlogBytes), Server.formatBytes(primary.writeBytesPerSecond())),
+                        Message.of("doctor.backlog-small.risk", backlogBytes / Math.max(1, primary.writeBytesPerSecond())),
                         largerBacklogFix(primary, backlogBytes, 2 * ABSENCE_SECONDS * primary.writeBytesPerSecond()));
             }
         });
@@ -207,12 +196,10 @@ final class LossRules {
     private static FixText largerBacklogFix(Server primary, long currentBytes, long wantedBytes) {
         FixText larger = primary.configSetFix("repl-backlog-size", Server.megabytes(wantedBytes));
         long limit = RecommendedSettings.maxMemoryBytes(primary);
-        String caveat = limit == Long.MAX_VALUE
-                ? "If its machine has " + Server.formatBytes(wantedBytes) + " of memory to spare"
-                : "The backlog counts towards maxmemory. Raise that by "
-                        + Server.formatBytes(wantedBytes - currentBytes)
-                        + " first, or this evicts keys or stops writes";
-        return FixText.ofOptIn(caveat, larger);
+        Message caveat = limit == Long.MAX_VALUE
+                ? Message.of("doctor.backlog-small.memory", Server.formatBytes(wantedBytes))
+                : Message.of("doctor.backlog-small.maxmemory", Server.formatBytes(wantedBytes - currentBytes));
+        return FixText.of(Message.of("doctor.backlog-small.fix", Server.megabytes(wantedBytes))).addOptIn(caveat, larger);
     }
 
     private static void replicaBufferSmall(ObservedFacts facts, Reporter reporter) {
@@ -228,17 +215,9 @@ final class LossRules {
                 long wantedBytes = 4 * ABSENCE_SECONDS * primary.writeBytesPerSecond();
                 reporter.warn(
                         primary.where(),
-                        "primary " + primary.where()
-                                + " has too small a buffer for replicas: client-output-buffer-limit gives them "
-                                + Server.formatBytes(bytes) + ", and it writes "
-                                + Server.formatBytes(primary.writeBytesPerSecond())
-                                + " a second",
-                        "A replica that copies everything for longer than "
-                                + bytes / Math.max(1, primary.writeBytesPerSecond())
-                                + " s is disconnected, and starts again endlessly",
-                        FixText.ofOptIn(
-                                "If its machine has " + Server.formatBytes(wantedBytes)
-                                        + " of memory to spare for each replica",
+                        Message.of("doctor.replica-buffer-small", primary.where(), Server.formatBytes(bytes), Server.formatBytes(primary.writeBytesPerSecond())),
+                        Message.of("doctor.replica-buffer-small.risk", bytes / Math.max(1, primary.writeBytesPerSecond())),
+                        FixText.of(Message.of("doctor.replica-buffer-small.fix", Server.megabytes(wantedBytes))).addOptIn(Message.of("doctor.replica-buffer-small.memory", Server.formatBytes(wantedBytes)),
                                 primary.configSetFix(
                                         "client-output-buffer-limit",
                                         "replica " + Server.megabytes(wantedBytes) + " 0 0")));
@@ -268,10 +247,9 @@ final class LossRules {
         if (timeoutSeconds <= pingPeriodSeconds) {
             reporter.error(
                     server.where(),
-                    server.where() + " has too short a repl-timeout: " + timeoutSeconds + " s, while " + slowest.where()
-                            + " pings its replicas every " + pingPeriodSeconds + " s",
-                    "Whenever nothing is written for that long, replicas time out and have to reconnect",
-                    server.configSetFix("repl-timeout", String.valueOf(Math.max(60, 3 * pingPeriodSeconds))));
+                    Message.of("doctor.replication-timeout-short", server.where(), timeoutSeconds, slowest.where(), pingPeriodSeconds),
+                    Message.of("doctor.replication-timeout-short.risk"),
+                    server.summarizedConfigSetFix("repl-timeout", String.valueOf(Math.max(60, 3 * pingPeriodSeconds))));
         }
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.Promise;
@@ -13,7 +14,7 @@ final class ManagedService {
     static final Set<String> PROVIDER_RULES =
             Set.of("few-primaries", "one-host", "empty-restart", "no-fence", "known-bug");
 
-    private static final String CONSOLE = "in the provider's console, or wherever the servers are managed";
+    
 
     private ManagedService() {}
 
@@ -38,28 +39,25 @@ final class ManagedService {
     static List<Finding> adaptFindings(List<Finding> findings) {
         return findings.stream()
                 .filter(finding -> !PROVIDER_RULES.contains(finding.code()))
-                .map(finding -> finding.withCure(fixFor(finding)))
+                .map(finding -> finding.failoverExpected() ? finding : finding.withFix(fixFor(finding)))
                 .toList();
     }
 
-    private static String fixFor(Finding finding) {
+    private static Message fixFor(Finding finding) {
         return switch (finding.code()) {
-            case "no-primary", "wrong-role" ->
-                "Check that the URI names the endpoint for writes. Then see whether a failover is under way, "
-                        + CONSOLE;
-            case "two-primaries" -> "See which of them has the data, and take the other one out, " + CONSOLE;
-            case "two-deployments" -> finding.cure();
-            case "address-spreads" -> "Give other clients an address that leads only to the primary";
-            case "loss-now" -> "For writes that must not be lost, use Durability.replicas(1)";
-            case "no-replica" -> "See whether a replica has failed, or add one, " + CONSOLE;
-            case "memory-full" -> "Delete keys, or choose more memory or an eviction policy " + CONSOLE;
-            case "nothing-to-evict" -> "Give keys a time to live, or choose another eviction policy " + CONSOLE;
-            case "writes-refused" -> "With OOM, delete keys or choose more memory. Else look for the cause " + CONSOLE;
-            case "clients-full", "no-free-connection" ->
-                "Have the applications open fewer connections, or choose a higher limit " + CONSOLE;
-            case "open-to-all" -> "Require a password, and limit who reaches the endpoint, " + CONSOLE;
-            case "certificate-ends" -> "If the provider does not renew it in time, renew it " + CONSOLE;
-            default -> "If it lasts, look into it " + CONSOLE + ", or tell the provider";
+            case "no-primary", "wrong-role" -> Message.of("doctor.managed.no-primary");
+            case "two-primaries" -> Message.of("doctor.managed.two-primaries");
+            case "two-deployments" -> finding.text().fix();
+            case "address-spreads" -> Message.of("doctor.managed.address-spreads");
+            case "loss-now" -> Message.of("doctor.managed.loss-now");
+            case "no-replica" -> Message.of("doctor.managed.no-replica");
+            case "memory-full" -> Message.of("doctor.managed.memory-full");
+            case "nothing-to-evict" -> Message.of("doctor.managed.nothing-to-evict");
+            case "writes-refused" -> Message.of("doctor.managed.writes-refused");
+            case "clients-full", "no-free-connection" -> Message.of("doctor.managed.clients-full");
+            case "open-to-all" -> Message.of("doctor.managed.open-to-all");
+            case "certificate-ends" -> Message.of("doctor.managed.certificate-ends");
+            default -> Message.of("doctor.managed.other");
         };
     }
 }

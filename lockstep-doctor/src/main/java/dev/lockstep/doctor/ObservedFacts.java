@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Electorate;
 import dev.lockstep.topology.NodeAddress;
@@ -32,7 +33,7 @@ record ObservedFacts(
         Deployment deployment,
         long collectedAtNanos,
         Topology topology,
-        String discoveryError,
+        Message discoveryError,
         List<ShardServers> shards,
         List<Sentinel> sentinels,
         Electorate electorate,

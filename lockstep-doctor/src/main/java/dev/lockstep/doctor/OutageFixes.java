@@ -1,5 +1,7 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message.Separator;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
@@ -17,7 +19,7 @@ final class OutageFixes {
     private OutageFixes() {}
 
     /** The fix for a server that is blocked by a script or has reached maxclients; empty for any other. */
-    static Optional<String> forRunningServer(Server server) {
+    static Optional<FixText> forRunningServer(Server server) {
         String kill = switch (server.node().cause()) {
             case BUSY_SCRIPT -> "SCRIPT KILL";
             case BUSY_FUNCTION -> "FUNCTION KILL";
@@ -25,54 +27,58 @@ final class OutageFixes {
         };
         if (kill != null) {
             return Optional.of(new FixText()
-                    .add("This ends the script, unless it has written something:")
-                    .add(server.cliCommand(kill))
+                    .add(Message.of("doctor.busy.fix", kill))
+                    .addCommands(server.cliCommand(kill))
                     .addOptIn(
-                            "If the answer is UNKILLABLE, wait for the script's end. Or stop the server, which loses what neither"
-                                    + " its disk nor a replica has",
-                            server.cliCommand("SHUTDOWN NOSAVE"))
-                    .toString());
+                            Message.of("doctor.busy.shutdown"),
+                            server.cliCommand("SHUTDOWN NOSAVE")));
         }
         return server.node().cause() == ProblemCause.MAX_CLIENTS
                 ? Optional.of(forMaxClients(server))
                 : Optional.empty();
     }
 
-    static String forMaxClients(Server server) {
+    static FixText forMaxClients(Server server) {
         return new FixText()
-                .add("Stop one of the programs that hold its connections; on its machine, ss -tnp dport = :"
-                        + server.address().port() + " lists local ones")
+                .add(Message.of("doctor.no-free-connection.fix", server.address().port()))
                 .addOptIn(
-                        "Or wait a minute for a free connection, and double the limit until the server restarts",
+                        Message.of("doctor.no-free-connection.double"),
                         "for i in $(seq 60); do n=$(" + server.cliCommand("CONFIG GET maxclients")
                                 + " | grep -x '[0-9][0-9]*') && "
                                 + server.cliCommand("CONFIG SET maxclients $((2 * n))")
-                                + " | grep OK && break; sleep 1; done")
-                .toString();
+                                + " | grep OK && break; sleep 1; done");
     }
 
-    /** The options for restoring a shard whose primary is unreachable; empty if none is known. */
-    static Optional<FixText> forUnreachablePrimary(ObservedFacts facts, ShardServers shard) {
-        Server primary = shard.primary();
-        if (primary == null || primary.node().reachable()) {
+    /** The advice for a shard without a reachable primary; empty if none is known. */
+    static Optional<FixText> forOutage(ObservedFacts facts, ShardServers shard) {
+        if (shard.hasReachablePrimary()) {
             return Optional.empty();
         }
-        return forRunningServer(primary).map(FixText::of).or(() -> {
-            // A server that refuses this user's login, or its address, may well serve others.
-            boolean dead = primary.node().cause().mayBeDead();
-            // keys() is -1 while a replica is loading, or if its INFO is missing.
-            List<Server> replicas = shard.replicas().stream()
-                    .filter(replica -> replica.node().reachable() && replica.keys() >= 0)
-                    .toList();
-            // Suggest a promotion only if the primary may be dead and no replica has taken over. Prefer a replica with
-            // keys, then the highest offset.
-            return !dead || replicas.stream().anyMatch(Server::isPrimary)
-                    ? Optional.empty()
-                    : replicas.stream()
-                            .max(Comparator.comparing((Server replica) -> replica.keys() > 0)
-                                    .thenComparingLong(OutageFixes::offset))
-                            .map(best -> restartOrPromote(facts, primary, best, replicas));
+        return Optional.ofNullable(shard.primary()).flatMap(OutageFixes::forRunningServer).or(() -> {
+            Optional<FailoverForecast> forecast = FailoverForecast.of(facts, shard);
+            Optional<FixText> advice = forecast.map(each -> FixText.of(each.advice()));
+            if (forecast.filter(each -> !each.needsOperator()).isPresent()) {
+                return advice;
+            }
+            return manualSteps(facts, shard)
+                    .map(steps -> advice.orElseGet(() -> FixText.of(Message.of("doctor.outage.decide"))).add(steps))
+                    .or(() -> advice);
         });
+    }
+
+    private static Optional<FixText> manualSteps(ObservedFacts facts, ShardServers shard) {
+        Server primary = shard.primary();
+        // keys() is -1 while a replica is loading, or if its INFO is missing.
+        List<Server> replicas = shard.replicas().stream()
+                .filter(replica -> replica.node().reachable() && replica.keys() >= 0)
+                .toList();
+        // A server that rejects this user's login, or its address, may well serve others.
+        if (primary == null || !primary.node().cause().mayBeDead() || replicas.stream().anyMatch(Server::isPrimary)) {
+            return Optional.empty();
+        }
+        return replicas.stream()
+                .max(Comparator.comparing((Server replica) -> replica.keys() > 0).thenComparingLong(OutageFixes::offset))
+                .map(best -> restartOrPromote(facts, primary, best, replicas));
     }
 
     private static long offset(Server replica) {
@@ -81,10 +87,6 @@ final class OutageFixes {
     }
 
     private static FixText restartOrPromote(ObservedFacts facts, Server primary, Server best, List<Server> replicas) {
-        ReplicationInfo info = best.node().info();
-        String lossText = info == null || info.linkDownSeconds() < 0
-                ? "what it has not replicated"
-                : "what it has not replicated; its link has been down for " + info.linkDownSeconds() + " s";
         // A manual promotion needs commands that tell the sentinels about the new primary (announceToSentinels). If
         // there are no such commands, as with only one reachable sentinel, suggest SENTINEL FAILOVER instead.
         Optional<Sentinel> failoverSentinel = facts.sentinels().stream()
@@ -92,20 +94,15 @@ final class OutageFixes {
                         && PromotionCommands.announceToSentinels(facts, best.address())
                                 .isEmpty())
                 .findFirst();
-        return new FixText()
-                .add("If no failover is under way, you must decide. Starting " + primary.where()
-                        + " again loses nothing that its disk has. If it keeps nothing there, it comes back empty and empties its"
-                        + " replicas")
-                .addOptIn(
-                        "Or make sure that it stays down, and "
-                                + (failoverSentinel.isPresent()
-                                        ? "have the sentinel choose a replica"
-                                        : "promote " + best.where() + ", which has come furthest")
-                                + ". That loses "
-                                + (failoverSentinel.isPresent() ? "what that one has not replicated" : lossText),
-                        failoverSentinel
-                                .map(sentinel -> FixText.of(failoverCommand(facts, sentinel)))
-                                .orElseGet(() -> promoteCommands(facts, best, replicas)));
+        FixText fix = FixText.of(Message.of("doctor.outage.restart", primary.where()));
+        if (failoverSentinel.isPresent()) {
+            return fix.addOptIn(Message.of("doctor.outage.force"), failoverCommand(facts, failoverSentinel.get()));
+        }
+        ReplicationInfo info = best.node().info();
+        Message linkDown = info == null || info.linkDownSeconds() < 0 ? Message.EMPTY : Message.of("doctor.outage.link-down", info.linkDownSeconds());
+        return fix.addOptIn(
+                Message.join(Separator.SEMICOLON, Message.of("doctor.outage.promote", best.where()), linkDown),
+                promoteCommands(facts, best, replicas));
     }
 
     /**
@@ -134,12 +131,11 @@ final class OutageFixes {
                     .filter(primary -> primary != null && primary.node().reachable())
                     .count();
             // FORCE needs the votes of a majority of the primaries; TAKEOVER does not.
-            return FixText.of(
-                    best.cliCommand("CLUSTER FAILOVER " + (answering * 2 > voters.size() ? "FORCE" : "TAKEOVER")));
+            return FixText.ofCommands(best.cliCommand("CLUSTER FAILOVER " + (answering * 2 > voters.size() ? "FORCE" : "TAKEOVER")));
         }
         FixText lines = new FixText()
                 .add(best.withPersistStep(best.cliCommand("REPLICAOF NO ONE")))
-                .add(PromotionCommands.announceToSentinels(facts, best.address()));
+                .addCommands(PromotionCommands.announceToSentinels(facts, best.address()));
         replicas.stream()
                 .filter(other -> !other.equals(best))
                 .forEach(other -> lines.add(PromotionCommands.replicaOf(other, best.address())));

@@ -1,5 +1,7 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message.Separator;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.ShellText;
 
 /**
@@ -9,11 +11,11 @@ import dev.lockstep.topology.ShellText;
  */
 final class PersistSteps {
 
-    private static final String STEP_PREFIX = "A restart undoes what you change at ";
+    
     private static final String REWRITE = "CONFIG REWRITE";
 
     /** The instructions for one server. {@code waitsForAof}: its append-only file must be complete before its configuration is saved. */
-    record PersistStep(Location server, boolean waitsForAof, String text) {}
+    record PersistStep(Location server, boolean waitsForAof, Message text) {}
 
     private PersistSteps() {}
 
@@ -29,20 +31,21 @@ final class PersistSteps {
         return new PersistStep(server.where(), aofRewritePending, text(server, aofRewritePending));
     }
 
-    private static String text(Server server, boolean aofRewritePending) {
+    private static Message text(Server server, boolean aofRewritePending) {
         if (server.info().is("config_file", "")) {
-            return STEP_PREFIX + server.where() + ", until its start command has it too";
+            return Message.of("doctor.persist.start-command", server.where());
         }
-        String manualAdvice = STEP_PREFIX + server.where() + ", until its file has it too. ";
         if (!server.usersAndModules().usersWithQuotes().isEmpty() && server.storesUsersInConfigFile()) {
-            return manualAdvice + "After CONFIG REWRITE it would not start, since a user of it has a quote";
+            return Message.of("doctor.persist.no-rewrite", server.where());
         }
-        return manualAdvice
-                + (aofRewritePending ? "Edit that only once its append-only file is whole. " : "")
-                + "Or have the server rewrite the file, after which it may ignore edits of requirepass, and does not start if an included"
-                + " file or its start command names a user or a module:\n"
-                + ShellText.decision(
-                        (aofRewritePending ? waitForAofCommand(server) + " && " : "") + server.cliCommand(REWRITE));
+        Message advice = Message.join(
+                Separator.PERIOD,
+                aofRewritePending
+                        ? Message.of("doctor.persist.edit-after-aof", server.where())
+                        : Message.of("doctor.persist.edit", server.where()),
+                Message.of("doctor.persist.rewrite"));
+        String command = (aofRewritePending ? waitForAofCommand(server) + " && " : "") + server.cliCommand(REWRITE);
+        return Message.join(Separator.LINE, Message.of("doctor.fix.caveat", advice), Message.verbatim(ShellText.decision(command)));
     }
 
     /**

@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.internal.ProblemText;
 import java.util.List;
@@ -10,6 +11,8 @@ import java.util.Map;
  * permission is the cause, it adds that the application may log in as another user than the tool.
  */
 public final class Promises {
+
+    private static final Message OTHER_USER = Message.of("doctor.guarantees.other-user");
 
     private Promises() {}
 
@@ -24,9 +27,16 @@ public final class Promises {
         }
         // This released signature, like Report, has the reasons only as text.
         return unkept.values().stream().anyMatch(reason -> reason.startsWith(ProblemText.FORBIDDEN_CLIENT))
-                ? List.of(
-                        Promise.describe(unkept),
-                        "The user is that of this URI. An application's user may have the permission.")
+                ? List.of(Promise.describe(unkept), OTHER_USER.toString())
                 : List.of(Promise.describe(unkept));
+    }
+
+    /** As {@link #describe}, for translation. */
+    public static List<Message> describeMessages(Map<Promise, Message> unkept) {
+        if (unkept.isEmpty()) {
+            return List.of();
+        }
+        Message description = Promise.describeMessage(unkept);
+        return description.contains("topology.guarantee.client-forbidden") ? List.of(description, OTHER_USER) : List.of(description);
     }
 }

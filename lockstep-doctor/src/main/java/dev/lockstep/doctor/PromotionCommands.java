@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
 import java.util.List;
@@ -9,8 +10,8 @@ import java.util.stream.Collectors;
 /** Builds the shell commands with which an operator promotes a server by hand. It runs nothing. */
 final class PromotionCommands {
 
-    static final String PERSIST_ROLES_ADVICE =
-            "Then keep the new roles as said below, or a restart brings an old role back, and older data may win";
+    static final Message PERSIST_ROLES_ADVICE =
+            Message.of("doctor.roles.persist");
 
     private PromotionCommands() {}
 
@@ -19,7 +20,7 @@ final class PromotionCommands {
         return !facts.isTranslated()
                 ? lines
                 : FixText.ofOptIn(
-                        "The URI translates addresses. After REPLICAOF and PUBLISH, put in those by which the servers reach each other",
+                        Message.of("doctor.roles.translated"),
                         lines);
     }
 

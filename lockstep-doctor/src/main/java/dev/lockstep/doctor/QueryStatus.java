@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message;
 import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.Map;
@@ -11,14 +12,14 @@ import java.util.Set;
  * @param where the server
  * @param errors the reason for each failed query
  */
-record QueryStatus(Location where, Map<Query, String> errors) {
+record QueryStatus(Location where, Map<Query, Message> errors) {
 
     QueryStatus {
         errors = errors.isEmpty() ? Map.of() : new EnumMap<>(errors);
     }
 
-    static QueryStatus allFailed(Location where, String reason) {
-        Map<Query, String> errors = new EnumMap<>(Query.class);
+    static QueryStatus allFailed(Location where, Message reason) {
+        Map<Query, Message> errors = new EnumMap<>(Query.class);
         EnumSet.allOf(Query.class).forEach(query -> errors.put(query, reason));
         return new QueryStatus(where, errors);
     }

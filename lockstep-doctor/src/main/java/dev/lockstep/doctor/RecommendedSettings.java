@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message;
 import java.util.Map;
 
 /**
@@ -10,21 +11,20 @@ record RecommendedSettings(ShardServers shard) {
 
     static final String MIN_REPLICAS_TO_WRITE = "min-replicas-to-write";
     static final String APPENDONLY = "appendonly";
-    static final String MIN_REPLICAS_CAVEAT =
-            "To change how many replicas a write needs, also after missing ones are back. With fewer, a failure loses more; with more, writes are refused sooner";
+    static final Message MIN_REPLICAS_CAVEAT =
+            Message.of("doctor.setting.min-replicas");
 
     /**
      * The settings whose commands are opt-in (printed commented out), each with its caveat. This includes appendonly: unless the change is
      * also persisted, it would end the finding but not the danger.
      */
-    private static final Map<String, String> CAVEAT_BY_SETTING = Map.of(
+    private static final Map<String, Message> CAVEAT_BY_SETTING = Map.of(
             APPENDONLY,
-            "Each line waits until the append-only file is whole. If it does not end, press Ctrl-C and read the log. To turn that file"
-                    + " on, which a restart ignores unless you also keep the change as said below",
+            Message.of("doctor.setting.appendonly"),
             MIN_REPLICAS_TO_WRITE,
             MIN_REPLICAS_CAVEAT,
             "maxmemory-policy",
-            "To change whether these servers delete keys or refuse writes when their memory is full");
+            Message.of("doctor.setting.maxmemory-policy"));
 
     /** The recommended value of a setting that should be the same on all servers of the shard; usually the primary's value. */
     String valueFor(String name, Server server) {
@@ -56,7 +56,7 @@ record RecommendedSettings(ShardServers shard) {
                         && !server.settings().is(name, valueFor(name, server)))
                 .map(server -> server.configSetFix(name, valueFor(name, server)))
                 .collect(FixText.joining());
-        String caveat = CAVEAT_BY_SETTING.get(name);
+        Message caveat = CAVEAT_BY_SETTING.get(name);
         return caveat == null ? lines : FixText.ofOptIn(caveat, lines);
     }
 
@@ -83,9 +83,8 @@ record RecommendedSettings(ShardServers shard) {
         boolean unlimited = wantedBytes == Long.MAX_VALUE;
         return FixText.ofOptIn(
                 unlimited
-                        ? "If each machine has room for all data, to lift the limit, as on the primary"
-                        : "If each machine has " + Server.formatBytes(wantedBytes)
-                                + " for it, and the data needs no more, to give all servers that limit",
+                        ? Message.of("doctor.setting.maxmemory.unlimited")
+                        : Message.of("doctor.setting.maxmemory", Server.formatBytes(wantedBytes)),
                 shard.all()
                         .filter(server -> server.info().values().containsKey("maxmemory")
                                 || server.settings().values().containsKey("maxmemory"))

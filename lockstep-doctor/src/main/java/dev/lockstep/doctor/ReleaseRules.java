@@ -3,6 +3,8 @@ package dev.lockstep.doctor;
 import static dev.lockstep.doctor.Query.INFO;
 import static dev.lockstep.doctor.Query.SETTINGS;
 
+import dev.lockstep.topology.Message.Separator;
+import dev.lockstep.topology.Message;
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.internal.ServerVersion;
 import java.util.Comparator;
@@ -56,12 +58,11 @@ final class ReleaseRules {
         ServerVersion theirs = release(other);
         reporter.warn(
                 server.where(),
-                server.where() + " cannot follow " + other.where() + ": it runs " + name(own) + ", and that one runs "
-                        + name(theirs),
-                "It cannot read what that server sends, and stays without data while that one is the primary",
+                Message.of("doctor.releases-differ", server.where(), other.where(), name(own), name(theirs)),
+                Message.of("doctor.releases-differ.risk"),
                 own.product().equals(theirs.product())
-                        ? "Update replicas first, the primary last, and this one now"
-                        : "Run one product on all servers. Redis from 7.4 on and Valkey from 9.0 on have formats of their own");
+                        ? Message.of("doctor.releases-differ.upgrade")
+                        : Message.of("doctor.releases-differ.product"));
     }
 
     private static ServerVersion release(Server server) {
@@ -101,10 +102,9 @@ final class ReleaseRules {
                             .max(Comparator.naturalOrder())
                             .orElse(Severity.NOTE),
                     where.size() == 1 ? where.iterator().next() : Location.DEPLOYMENT,
-                    name(release) + " has known bugs, and runs on "
-                            + where.stream().map(Location::name).collect(Collectors.joining(", ")),
-                    releaseBugs.stream().map(KnownBug::description).collect(Collectors.joining(". ")),
-                    "Update to " + name(fixedIn) + " or later: replicas first, the primary last");
+                    Message.of("doctor.known-bug", name(release), where.stream().map(Location::label).collect(Message.joining(Separator.COMMA))),
+                    releaseBugs.stream().map(KnownBug::description).collect(Message.joining(Separator.PERIOD)),
+                    FixText.of(Message.of("doctor.known-bug.fix", name(fixedIn))));
         });
     }
 

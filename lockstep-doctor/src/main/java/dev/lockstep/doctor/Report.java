@@ -32,7 +32,7 @@ public record Report(
                 .filter(each -> !each.hasAllFailed())
                 .count();
         List<Finding> withAdminCommands = findings.stream()
-                .map(finding -> finding.withCure(AccessLevel.withAdminUser(facts, finding.cure())))
+                .map(finding -> finding.withFix(AccessLevel.withAdminUser(facts, finding.text().fix())))
                 .toList();
         return new Report(
                 given.toString(),

@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.EnumSet;
@@ -70,7 +71,7 @@ record Rule(
 
     /** The findings of these rules, the worst first. */
     static List<Finding> evaluate(List<Rule> rules, ObservedFacts facts) {
-        return worstFirst(rules.stream().flatMap(rule -> rule.evaluate(facts).stream()));
+        return worstFirst(facts, rules.stream().flatMap(rule -> rule.evaluate(facts).stream()));
     }
 
     /**
@@ -81,8 +82,7 @@ record Rule(
         // Adds what needs two samples, such as write rates.
         ObservedFacts compared = facts.comparedWith(before);
         List<Finding> earlier = evaluate(stateRules(), before);
-        return worstFirst(rules.stream()
-                .flatMap(rule -> rule.evaluate(compared).stream()
+        return worstFirst(facts, rules.stream().flatMap(rule -> rule.evaluate(compared).stream()
                         .filter(finding -> !rule.isStateRule
                                 || earlier.stream().anyMatch(other -> isSameProblem(other, finding)))));
     }
@@ -94,8 +94,8 @@ record Rule(
                 && current.where().equals(earlier.where());
     }
 
-    private static List<Finding> worstFirst(Stream<Finding> findings) {
-        return findings.sorted(Comparator.comparing(Finding::severity).reversed())
+    private static List<Finding> worstFirst(ObservedFacts facts, Stream<Finding> findings) {
+        return FailoverForecast.markConsequences(facts, findings).sorted(Comparator.comparing(Finding::severity).reversed())
                 .toList();
     }
 
@@ -120,37 +120,33 @@ record Rule(
     /** Collects the findings of one rule. */
     record Reporter(String code, List<Finding> findings) {
 
-        void note(Location where, String observed, String impact, String fix) {
-            add(Severity.NOTE, where, observed, impact, fix);
+        void note(Location where, Message problem, Message risk, Message fix) {
+            add(Severity.NOTE, where, problem, risk, FixText.of(fix));
         }
 
-        void note(Location where, String observed, String impact, FixText fix) {
-            note(where, observed, impact, fix.toString());
+        void note(Location where, Message problem, Message risk, FixText fix) {
+            add(Severity.NOTE, where, problem, risk, fix);
         }
 
-        void warn(Location where, String observed, String impact, String fix) {
-            add(Severity.WARN, where, observed, impact, fix);
+        void warn(Location where, Message problem, Message risk, Message fix) {
+            add(Severity.WARN, where, problem, risk, FixText.of(fix));
         }
 
-        void warn(Location where, String observed, String impact, FixText fix) {
-            warn(where, observed, impact, fix.toString());
+        void warn(Location where, Message problem, Message risk, FixText fix) {
+            add(Severity.WARN, where, problem, risk, fix);
         }
 
-        void error(Location where, String observed, String impact, String fix) {
-            add(Severity.ERROR, where, observed, impact, fix);
+        void error(Location where, Message problem, Message risk, Message fix) {
+            add(Severity.ERROR, where, problem, risk, FixText.of(fix));
         }
 
-        void error(Location where, String observed, String impact, FixText fix) {
-            error(where, observed, impact, fix.toString());
+        void error(Location where, Message problem, Message risk, FixText fix) {
+            add(Severity.ERROR, where, problem, risk, fix);
         }
 
-        void add(Severity severity, Location where, String observed, String impact, String fix) {
-            findings.add(
-                    new Finding(code, severity, where.name(), where.shard(), where.server(), observed, impact, fix));
-        }
-
-        void add(Severity severity, Location where, String observed, String impact, FixText fix) {
-            add(severity, where, observed, impact, fix.toString());
+        void add(Severity severity, Location where, Message problem, Message risk, FixText fix) {
+            Finding.Text text = new Finding.Text(where.label(), problem, risk, fix.toMessage());
+            findings.add(Finding.of(code, severity, where.shard(), where.server(), text));
         }
     }
 }

@@ -4,6 +4,7 @@ import static dev.lockstep.doctor.Query.INFO;
 import static dev.lockstep.doctor.Query.SENTINEL_CKQUORUM;
 import static dev.lockstep.doctor.Query.SENTINEL_MASTER;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Electorate;
 import dev.lockstep.topology.Node;
@@ -53,54 +54,47 @@ final class SentinelRules {
      * The fix for missing sentinels, which still count towards the majority that a failover needs.
      *
      * <p>{@code Electorate} has the numbers: {@code known} is the group size that the sentinels report, {@code silent} the unreachable
-     * sentinels, and {@code replaced} the old IDs of sentinels that restarted under a new ID. Its {@code count()} is a phrase such as "only
-     * 1 of 3 sentinels answer".
+     * sentinels, and {@code replaced} the old IDs of sentinels that restarted under a new ID.
      */
-    private static String missingSentinelsFix(ObservedFacts facts) {
+    private static FixText missingSentinelsFix(ObservedFacts facts) {
         Electorate electorate = facts.electorate();
-        FixText fix = new FixText()
-                .add(
-                        electorate.answering() > electorate.known()
-                                ? "The sentinels do not know of each other"
-                                : electorate.count());
+        FixText fix = new FixText();
         if (electorate.silent() > 0) {
-            fix.add("Start those that do not answer, each with the configuration file that it wrote");
+            fix.add(Message.of("doctor.sentinels.start", electorate.countMessage()));
+        } else if (electorate.replaced() > 0) {
+            fix.add(Message.of("doctor.sentinels.reset", electorate.countMessage()));
+        } else if (electorate.answering() > electorate.known()) {
+            fix.add(Message.of("doctor.sentinels.undiscovered"));
+        } else {
+            fix.add(Message.of("doctor.sentinels.check", electorate.countMessage()));
         }
         String resetCommands = resetCommands(facts);
         if (resetCommands.isEmpty()) {
-            return fix.add(
-                            "Do not reset a sentinel now: without a primary to ask, it would forget the replicas for good")
-                    .toString();
+            return fix.add(Message.of("doctor.sentinels.no-reset"));
         }
-        // A reset is safe only if every server is reachable; otherwise its commands are commented out. cure() is the
-        // advice text.
+        // A reset is safe only if every server is reachable; otherwise its commands are commented out.
         if (electorate.replaced() > 0
                 && electorate.silent() == 0
                 && facts.topology().shards().stream().flatMap(Shard::nodes).allMatch(Node::reachable)) {
-            fix.add(electorate.cure() + ":").add(resetCommands);
+            fix.add(electorate.cureMessage()).addCommands(resetCommands);
         } else if (electorate.replaced() > 0) {
-            fix.addOptIn(electorate.cure() + ". They also forget each server that does not answer now", resetCommands);
+            fix.addOptIn(Message.of("doctor.sentinels.reset-forgets", electorate.cureMessage()), resetCommands);
         } else if (electorate.silent() > 0) {
-            fix.addOptIn(
-                    "If they are gone for good, start new ones instead, and have the others forget the old ones",
-                    resetCommands);
-        } else {
-            fix.add("See whether they reach each other, log in at each other, and are as many as their quorum");
+            fix.addOptIn(Message.of("doctor.sentinels.replace"), resetCommands);
         }
-        return fix.toString();
+        return fix;
     }
 
     /** The fix that makes the sentinels forget a removed replica, which they would otherwise list forever. Empty without sentinels. */
-    static String forgetReplicaFix(ObservedFacts facts) {
+    static FixText forgetReplicaFix(ObservedFacts facts) {
+        FixText fix = new FixText();
         if (facts.sentinels().isEmpty()) {
-            return "";
+            return fix;
         }
         String resetCommands = facts.electorate().silent() == 0 ? resetCommands(facts) : "";
         return resetCommands.isEmpty()
-                ? "If it is gone for good, ask again when the primary and all sentinels answer: only then can they safely forget it"
-                : FixText.ofOptIn(
-                        "If it is gone for good, have the sentinels forget all that does not answer, one after the other. A former primary that comes back after that stays a second primary",
-                        resetCommands);
+                ? fix.add(Message.of("doctor.replica-down.forget-later"))
+                : fix.addOptIn(Message.of("doctor.replica-down.forget"), resetCommands);
     }
 
     /** The SENTINEL RESET commands for the reachable sentinels; empty while the primary is unreachable. */
@@ -125,9 +119,8 @@ final class SentinelRules {
                     .findFirst()
                     .ifPresent(sentinel -> reporter.error(
                             Location.SENTINELS,
-                            "the sentinels could not agree to a failover: "
-                                    + sentinel.quorumError().replaceFirst("\\.$", ""),
-                            "When the primary dies, no failover begins",
+                            Message.of("doctor.no-quorum", sentinel.quorumError().replaceFirst("\\.$", "")),
+                            Message.of("doctor.no-quorum.risk"),
                             missingSentinelsFix(facts)));
         }
     }
@@ -137,12 +130,9 @@ final class SentinelRules {
                 .filter(sentinel -> !sentinel.view().reachable())
                 .forEach(sentinel -> reporter.warn(
                         sentinel.where(),
-                        sentinel.where()
-                                + AvailabilityRules.describeUnreachable(
-                                        sentinel.view().wasProbed(),
-                                        sentinel.view().problem()),
-                        "A failover needs a majority of all that are counted, the dead ones too",
-                        "Start it, or see why it is not reached from here"));
+AvailabilityRules.describeUnreachable(sentinel.where().label(), sentinel.view().wasProbed(), sentinel.view().problemMessage()),
+                        Message.of("doctor.sentinel-down.risk"),
+                        Message.of("doctor.sentinel-down.fix")));
     }
 
     private static void namesOtherPrimary(ObservedFacts facts, Reporter reporter) {
@@ -155,11 +145,9 @@ final class SentinelRules {
                             && !sentinel.namedPrimary().equals(primary.address()))
                     .forEach(sentinel -> reporter.warn(
                             sentinel.where(),
-                            sentinel.where() + " names another primary, "
-                                    + sentinel.view().primary(),
-                            "Applications that ask it write to that one, and lose these writes",
-                            "If it lasts longer than a failover, it is cut off from the other sentinels: see whether they"
-                                    + " reach each other"));
+                            Message.of("doctor.sentinel-differs", sentinel.address(), sentinel.view().primary()),
+                            Message.of("doctor.sentinel-differs.risk"),
+                            Message.of("doctor.sentinel-differs.fix")));
         }
     }
 
@@ -170,10 +158,9 @@ final class SentinelRules {
                         sentinel.view().reachable() && sentinel.view().flags().contains("_down"))
                 .forEach(sentinel -> reporter.warn(
                         sentinel.where(),
-                        sentinel.where() + " has doubts about the primary: "
-                                + sentinel.view().flags().replaceFirst("\\bmaster,?", ""),
-                        "If most sentinels have them, a failover begins",
-                        "See whether it reaches the primary, and has its password (auth-pass)"));
+                        Message.of("doctor.sentinel-doubts", sentinel.address(), sentinel.view().flags().replaceFirst("\\bmaster,|,master\\b", "")),
+                        Message.of("doctor.sentinel-doubts.risk"),
+                        Message.of("doctor.sentinel-doubts.fix")));
     }
 
     /** Finds the old ids of sentinels that restarted with a new id. An old id cannot be brought back. */
@@ -182,8 +169,8 @@ final class SentinelRules {
         if (electorate.answering() > 0 && electorate.replaced() > 0) {
             reporter.warn(
                     Location.SENTINELS,
-                    "the sentinels count " + electorate.replaced() + " that do not exist any more",
-                    "A failover needs a majority of all that are counted, the dead ones too",
+                    Message.of("doctor.dead-sentinels", electorate.replaced()),
+                    Message.of("doctor.sentinel-down.risk"),
                     missingSentinelsFix(facts));
         }
     }
@@ -196,12 +183,9 @@ final class SentinelRules {
                 String grant = "ACL SETUSER " + RedisCli.quoted(user) + " '+sentinel|is-master-down-by-addr'";
                 reporter.error(
                         sentinel.where(),
-                        sentinel.where() + " never votes: its user " + user
-                                + ", which the other sentinels log in with, may not ask it for a vote",
-                        "It counts as a voter and never votes. With too few votes no failover begins",
-                        facts.cli().atSentinel(sentinel.address(), grant) + " && "
-                                + facts.cli().atSentinel(sentinel.address(), "SENTINEL FLUSHCONFIG")
-                                + "\nIf its users come from an aclfile, add the permission there too");
+                        Message.of("doctor.sentinel-cannot-vote", sentinel.address(), user),
+                        Message.of("doctor.sentinel-cannot-vote.risk"),
+                        FixText.of(Message.of("doctor.sentinel-cannot-vote.fix")).addCommands(facts.cli().atSentinel(sentinel.address(), grant) + " && " + facts.cli().atSentinel(sentinel.address(), "SENTINEL FLUSHCONFIG")));
             }
         }
     }
@@ -217,10 +201,9 @@ final class SentinelRules {
         if (!lines.isEmpty()) {
             reporter.note(
                     Location.SENTINELS,
-                    "it is not known whether the sentinels can write their configuration files",
-                    "One that cannot names an old primary after its restart, or does not start",
-                    FixText.ofOptIn(
-                            "To have each one write its file, over any edits by hand. It answers with an error if it cannot (Redis 6.2 only logs that)",
+                    Message.of("doctor.sentinel-file"),
+                    Message.of("doctor.sentinel-file.risk"),
+                    FixText.of(Message.of("doctor.sentinel-file.fix")).addOptIn(Message.of("doctor.sentinel-file.flush"),
                             lines));
         }
     }
@@ -230,9 +213,9 @@ final class SentinelRules {
         if (number > 0 && number < MIN_SENTINELS) {
             reporter.warn(
                     Location.SENTINELS,
-                    "there " + (number == 1 ? "is only 1 sentinel" : "are only 2 sentinels"),
-                    "When one machine dies, no majority is left to agree on a failover",
-                    "Have three or more, each on a machine of its own");
+                    Message.of("doctor.few-sentinels", number),
+                    Message.of("doctor.few-sentinels.risk"),
+                    Message.of("doctor.few-sentinels.fix"));
         }
     }
 
@@ -247,12 +230,9 @@ final class SentinelRules {
                 String recommended = recommendedValue(facts, name);
                 reporter.warn(
                         Location.SENTINELS,
-                        "the sentinels differ in " + name + ": " + String.join(" and ", different),
-                        "Whether and when a failover begins depends on which sentinel notices first",
-                        facts.sentinels().stream()
-                                .filter(sentinel -> !sentinel.masterFields().is(name, recommended))
-                                .map(sentinel -> sentinel.setCommand(name, recommended))
-                                .collect(Collectors.joining("\n")));
+                        Message.of("doctor.sentinel-settings-differ", name, String.join(", ", different)),
+                        Message.of("doctor.sentinel-settings-differ.risk"),
+                        FixText.of(Message.of("doctor.sentinel-settings-differ.fix", name, recommended)).addCommands(facts.sentinels().stream().filter(sentinel -> !sentinel.masterFields().is(name, recommended)).map(sentinel -> sentinel.setCommand(name, recommended)).collect(Collectors.joining("\n"))));
             }
         }
     }
@@ -271,22 +251,17 @@ final class SentinelRules {
     private static void downAfter(ObservedFacts facts, Reporter reporter) {
         for (Sentinel sentinel : facts.sentinels()) {
             long millis = sentinel.masterFields().number(DOWN_AFTER, RECOMMENDED_DOWN_AFTER_MILLIS);
-            String observed = sentinel.where() + " takes a primary for dead too "
-                    + (millis > MAX_DOWN_AFTER_MILLIS ? "late" : "soon") + ": down-after-milliseconds is " + millis;
-            String fix = sentinel.setCommand(DOWN_AFTER, recommendedValue(facts, DOWN_AFTER));
+            String recommended = recommendedValue(facts, DOWN_AFTER);
+            FixText fix = FixText.of(Message.of("doctor.fix.set", DOWN_AFTER, recommended)).addCommands(sentinel.setCommand(DOWN_AFTER, recommended));
             if (millis > MAX_DOWN_AFTER_MILLIS) {
                 reporter.warn(
                         sentinel.where(),
-                        observed,
-                        "When the primary dies, no replica takes over for that long, and all writes wait or fail",
+                        Message.of("doctor.down-after.high", sentinel.address(), millis), Message.of("doctor.down-after.high.risk"),
                         fix);
             } else if (millis <= SLOW_TO_CONNECT_MILLIS) {
                 reporter.warn(
                         sentinel.where(),
-                        observed,
-                        "After a failover it may connect to the new primary only a second later, and"
-                                + " think that it is down. A slow command or a full disk does the same. That"
-                                + " causes a needless failover, which may lose writes",
+                        Message.of("doctor.down-after.low", sentinel.address(), millis), Message.of("doctor.down-after.low.risk"),
                         fix);
             }
         }
@@ -297,9 +272,9 @@ final class SentinelRules {
                 .filter(sentinel -> sentinel.info().is("sentinel_tilt", "1"))
                 .forEach(sentinel -> reporter.warn(
                         sentinel.where(),
-                        sentinel.where() + " is in TILT: its clock jumped, or it stood still",
-                        "It takes no part in a failover until it has been quiet for 30 s",
-                        "Look for a machine that is suspended or overloaded, or whose clock is set in steps"));
+                        Message.of("doctor.sentinel-tilt", sentinel.address()),
+                        Message.of("doctor.sentinel-tilt.risk"),
+                        Message.of("doctor.sentinel-tilt.fix")));
     }
 
     private static void loopbackPrimary(ObservedFacts facts, Reporter reporter) {
@@ -309,12 +284,8 @@ final class SentinelRules {
                         && new NodeAddress(sentinel.masterFields().text("ip"), 1).isLoopback())
                 .forEach(sentinel -> reporter.error(
                         sentinel.where(),
-                        sentinel.where() + " names a loopback address as the primary: "
-                                + sentinel.masterFields().text("ip") + ":"
-                                + sentinel.masterFields().text("port"),
-                        "That address leads every other machine to itself: no application there finds the primary",
-                        "In its file: sentinel monitor "
-                                + FixText.sanitize(sentinel.masterFields().text("name"))
-                                + " ADDRESS_THAT_ALL_REACH PORT QUORUM"));
+                        Message.of("doctor.loopback-primary", sentinel.address(), sentinel.masterFields().text("ip"), sentinel.masterFields().text("port")),
+                        Message.of("doctor.loopback-primary.risk"),
+                        Message.of("doctor.loopback-primary.fix", FixText.sanitize(sentinel.masterFields().text("name")))));
     }
 }

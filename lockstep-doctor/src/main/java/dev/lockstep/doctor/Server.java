@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Equipment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
@@ -158,14 +159,19 @@ record Server(
         // command waits for the file, and so does the persist step (true). With -e, redis-cli fails on an error reply,
         // which skips the wait.
         return name.equals(RecommendedSettings.APPENDONLY)
-                ? FixText.of(cliCommand("-e " + command) + " && " + PersistSteps.waitForAofCommand(this))
+                ? FixText.ofCommands(cliCommand("-e " + command) + " && " + PersistSteps.waitForAofCommand(this))
                         .persist(PersistSteps.forServer(this, true))
                 : withPersistStep(cliCommand(command));
     }
 
+    /** As {@link #configSetFix}, after a summary. */
+    FixText summarizedConfigSetFix(String name, String value) {
+        return FixText.of(Message.of("doctor.fix.set", name, value)).add(configSetFix(name, value));
+    }
+
     /** A fix with this command line, and the instructions that make the change survive a restart. */
     FixText withPersistStep(String change) {
-        return FixText.of(change).persist(PersistSteps.forServer(this, false));
+        return FixText.ofCommands(change).persist(PersistSteps.forServer(this, false));
     }
 
     boolean storesUsersInConfigFile() {
@@ -179,13 +185,11 @@ record Server(
      */
     FixText withUserPersistStep(String change, List<String> withQuotes) {
         if (!withQuotes.isEmpty() && storesUsersInConfigFile()) {
-            return FixText.of("Give " + where() + " an aclfile and ask again, or take the quotes out of these users: "
-                    + FixText.sanitize(String.join(", ", withQuotes))
-                    + ". With them it would not start after any CONFIG REWRITE, which sentinels send too");
+            return FixText.of(Message.of("doctor.users.quotes", where(), FixText.sanitize(String.join(", ", withQuotes))));
         }
         return settings.text("aclfile").isEmpty()
                 ? withPersistStep(change)
-                : FixText.of(change + " && " + cliCommand("ACL SAVE"));
+                : FixText.ofCommands(change + " && " + cliCommand("ACL SAVE"));
     }
 
     /** A size in configuration syntax, such as {@code 64mb}, rounded up. */
@@ -194,7 +198,11 @@ record Server(
     }
 
     /** A size for people. */
-    static String formatBytes(long number) {
-        return String.format(Locale.ROOT, "%,d bytes", number);
+    static Message formatBytes(long number) {
+        return Message.of("doctor.unit.bytes", number);
+    }
+
+    static Message formatKeys(long number) {
+        return Message.of("doctor.unit.keys", number);
     }
 }

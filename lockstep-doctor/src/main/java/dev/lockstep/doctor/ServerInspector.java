@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Equipment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
@@ -70,7 +71,7 @@ final class ServerInspector {
     private record QuerySession(
             RedisAsyncCommands<String, String> server,
             Set<Query> queries,
-            Map<Query, String> errors,
+            Map<Query, Message> errors,
             Set<Query> unsupported) {
 
         QuerySession(RedisAsyncCommands<String, String> server, Set<Query> queries, Set<Query> unsupported) {
@@ -111,28 +112,28 @@ final class ServerInspector {
         }
     }
 
-    private static String describeQueryFailure(Query query, Throwable failure) {
+    private static Message describeQueryFailure(Query query, Throwable failure) {
         String error = ErrorReplies.of(failure);
         if (ErrorReplies.isUnsupported(error)) {
-            return "it does not offer " + query.command() + ": " + error;
+            return Message.of("doctor.unchecked.unsupported", query.command(), error);
         }
         if (error == null) {
             return describeFailure(failure);
         }
-        return ErrorCode.of(error) == ErrorCode.NOPERM ? "its user lacks the permission " + query.permission : error;
+        return ErrorCode.of(error) == ErrorCode.NOPERM ? Message.of("doctor.unchecked.permission", query.permission) : Message.verbatim(error);
     }
 
-    private static String describeFailure(Throwable failure) {
+    private static Message describeFailure(Throwable failure) {
         return Causes.find(failure, TimeoutException.class) != null
-                ? "it did not answer in time"
-                : Causes.rootMessage(failure);
+                ? Message.of("doctor.unchecked.timeout")
+                : Causes.localizableRootMessage(failure);
     }
 
     CompletableFuture<Server> inspectDataNode(Location where, Node node, Set<Query> queries) {
         if (!watcher.deployment()
                 .supportsHandshake()) { // a proxy that would close the connection on any of the queries
             return CompletableFuture.completedFuture(
-                    unqueried(where, node, queries, "it takes only commands for data, like a proxy"));
+                    unqueried(where, node, queries, Message.of("doctor.unchecked.data-only")));
         }
         return inspectDataNode(
                 connection(node.address(), watcher::connect), where, node, queries, MAX_CONNECT_ATTEMPTS);
@@ -143,7 +144,7 @@ final class ServerInspector {
             AdminConnection connection, Location where, Node node, Set<Query> queries, int attemptsLeft) {
         Set<Query> unsupported = ConcurrentHashMap.newKeySet();
         return connection
-                .query(
+                .queryMessage(
                         open -> queryDataNode(where, node, new QuerySession(open, queries, unsupported)),
                         reason -> unreachable(where, node, reason))
                 .thenCompose(server -> {
@@ -161,13 +162,13 @@ final class ServerInspector {
                     return attemptsLeft > 1
                             ? inspectDataNode(connection, where, node, queries, attemptsLeft - 1)
                             : CompletableFuture.completedFuture(
-                                    unqueried(where, node, queries, "new connections reach another server"));
+                                    unqueried(where, node, queries, Message.of("doctor.unchecked.other-server")));
                 });
     }
 
     /** The result for a data node that is reachable, but cannot be queried. */
-    private Server unqueried(Location where, Node node, Set<Query> queries, String reason) {
-        Map<Query, String> errors = new HashMap<>();
+    private Server unqueried(Location where, Node node, Set<Query> queries, Message reason) {
+        Map<Query, Message> errors = new HashMap<>();
         queries.forEach(query -> errors.put(query, reason));
         errors.keySet().removeAll(Set.of(Query.SENTINEL_CKQUORUM, Query.SENTINEL_MASTER));
         return Server.withoutReplies(node, cli, new QueryStatus(where, errors));
@@ -181,7 +182,7 @@ final class ServerInspector {
         return someNodeLacksConfig && !somePrimaryHasConfig;
     }
 
-    Server unreachable(Location where, Node node, String reason) {
+    Server unreachable(Location where, Node node, Message reason) {
         return Server.withoutReplies(node, cli, QueryStatus.allFailed(where, reason));
     }
 
@@ -310,13 +311,13 @@ final class ServerInspector {
 
     CompletableFuture<Sentinel> inspectSentinel(Location where, SentinelView view, Set<Query> queries) {
         return connection(view.address(), watcher::connectToSentinel)
-                .query(
+                .queryMessage(
                         open -> querySentinel(
                                 where, view, new QuerySession(open, queries, ConcurrentHashMap.newKeySet())),
                         reason -> unreachable(where, view, reason));
     }
 
-    Sentinel unreachable(Location where, SentinelView view, String reason) {
+    Sentinel unreachable(Location where, SentinelView view, Message reason) {
         return new Sentinel(
                 view, namedPrimary(view), cli, QueryStatus.allFailed(where, reason), Fields.NONE, Fields.NONE, "");
     }

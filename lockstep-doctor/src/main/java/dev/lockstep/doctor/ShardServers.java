@@ -37,11 +37,15 @@ record ShardServers(Shard shard, @Nullable Server primary, List<Server> replicas
         return fullSyncs() > replicas.size() + 1;
     }
 
+    boolean hasReachablePrimary() {
+        return primary != null && primary.node().reachable();
+    }
+
     String name() {
         return shard.name();
     }
 
     Location where() {
-        return new Location(name(), null, shard.label());
+        return new Location(name(), null, shard.labelMessage());
     }
 }

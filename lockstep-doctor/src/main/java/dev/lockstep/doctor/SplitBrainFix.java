@@ -1,5 +1,7 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message.Separator;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.ReplicationInfo;
 import java.util.List;
 import java.util.Locale;
@@ -17,14 +19,13 @@ record SplitBrainFix(ObservedFacts facts, List<Server> primaries) {
     FixText text() {
         if (primaries.stream().anyMatch(server -> server.keys() < 0)) {
             return FixText.of(
-                    "Which of them has the data is not known while one is loading, or does not answer INFO. Ask again later");
+                    Message.of("doctor.split-brain.unknown"));
         }
         for (Server winner : primaries) {
             if (primaries.stream().allMatch(other -> other.equals(winner) || hasNothingBeyond(other, winner))) {
                 return new FixText()
-                        .add("Server " + winner.where() + " has " + describeKeys(winner)
-                                + ", and the others have nothing that it lacks")
-                        .addOptIn("To make it the only primary", makePrimary(winner))
+                        .add(Message.of("doctor.split-brain.winner", winner.where(), describeKeys(winner)))
+                        .addOptIn(Message.of("doctor.split-brain.demote"), makePrimary(winner))
                         .add(PromotionCommands.PERSIST_ROLES_ADVICE);
             }
         }
@@ -55,22 +56,21 @@ record SplitBrainFix(ObservedFacts facts, List<Server> primaries) {
     private FixText optionsForOperator() {
         FixText fix = new FixText()
                 .add(
-                        "You must decide: more than one may have data of its own, and a server that becomes a replica loses all of its"
-                                + " keys. First save each one to a file in this folder:");
+                        Message.of("doctor.split-brain.choose"));
         List<Server> withData =
                 primaries.stream().filter(server -> server.keys() > 0).toList();
         for (Server source : withData) {
             // With the time in its name, a second paste does not overwrite what the first one has saved.
             String file = source.address().toString().replaceAll("[^\\w.-]", "-") + "-$(date +%s).rdb";
-            fix.add(source.cliCommand("--rdb " + file));
+            fix.addCommands(source.cliCommand("--rdb " + file));
         }
         for (Server winner : withData) {
-            String lost = withData.stream()
+            Message lost = withData.stream()
                     .filter(other -> !other.equals(winner))
-                    .map(other -> describeKeys(other) + " of " + other.where())
-                    .collect(Collectors.joining(" and "));
+                    .map(other -> Message.of("doctor.split-brain.keys-of", describeKeys(other), other.where()))
+                    .collect(Message.joining(Separator.AND));
             fix.addOptIn(
-                    "To keep " + winner.where() + " with " + describeKeys(winner) + ", and lose " + lost,
+                    Message.of("doctor.split-brain.keep", winner.where(), describeKeys(winner), lost),
                     makePrimary(winner));
         }
         return fix.add(PromotionCommands.PERSIST_ROLES_ADVICE);
@@ -78,14 +78,14 @@ record SplitBrainFix(ObservedFacts facts, List<Server> primaries) {
 
     /** Updates the sentinels first, or they would make the chosen server a replica of the primary that they still name. */
     private FixText makePrimary(Server winner) {
-        FixText lines = new FixText().add(PromotionCommands.announceToSentinels(facts, winner.address()));
+        FixText lines = new FixText().addCommands(PromotionCommands.announceToSentinels(facts, winner.address()));
         primaries.stream()
                 .filter(other -> !other.equals(winner))
                 .forEach(other -> lines.add(PromotionCommands.replicaOf(other, winner.address())));
         return PromotionCommands.optInIfTranslated(facts, lines);
     }
 
-    private static String describeKeys(Server server) {
-        return String.format(Locale.ROOT, "%,d %s", server.keys(), server.keys() == 1 ? "key" : "keys");
+    private static Message describeKeys(Server server) {
+        return Server.formatKeys(server.keys());
     }
 }

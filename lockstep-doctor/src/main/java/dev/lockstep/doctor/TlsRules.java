@@ -2,6 +2,7 @@ package dev.lockstep.doctor;
 
 import static dev.lockstep.doctor.Query.SETTINGS;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.NodeAddress;
 import java.util.List;
@@ -23,23 +24,19 @@ final class TlsRules {
     private static void certificateExpiry(ObservedFacts facts, Reporter reporter) {
         facts.certificates().forEach((address, validity) -> {
             Location where = where(facts, address);
-            String fix = "Renew it, and have the server read it, which interrupts no client: CONFIG SET"
-                    + " tls-cert-file FILE";
+            Message fix = Message.of("doctor.certificate.fix");
             if (validity.isExpired()) {
                 reporter.error(
                         where,
-                        "the certificate of " + where + " has ended",
-                        "Applications, replicas and sentinels that verify it cannot connect",
+                        Message.of("doctor.certificate.expired", where.label()),
+                        Message.of("doctor.certificate.expired.risk"),
                         fix);
             } else if (validity.expiresSoon()) {
                 long days = validity.remaining().toDays();
                 reporter.warn(
                         where,
-                        "the certificate of " + where + " ends in "
-                                + (days > 0
-                                        ? days + " days"
-                                        : validity.remaining().toHours() + " hours"),
-                        "From then on, applications, replicas and sentinels that verify it cannot connect",
+                        Message.of("doctor.certificate.expires", where.label(), days > 0 ? Message.of("doctor.unit.days", days) : Message.of("doctor.unit.hours", validity.remaining().toHours())),
+                        Message.of("doctor.certificate.expires.risk"),
                         fix);
             }
         });
@@ -50,7 +47,7 @@ final class TlsRules {
                 .map(QueryStatus::where)
                 .filter(place -> address.toString().equals(place.server()))
                 .findFirst()
-                .orElseGet(() -> new Location(null, address.toString(), address.toString()));
+                .orElseGet(() -> Location.ofServer(null, address));
     }
 
     /** Skips loopback addresses, whose traffic crosses no network. */
@@ -69,15 +66,13 @@ final class TlsRules {
             if (!unencrypted.isEmpty() && shard.all().count() > 1) {
                 reporter.warn(
                         shard.where(),
-                        "the servers of " + shard.where() + " replicate in clear text: " + setting + " is no on "
-                                + unencrypted.stream()
+                        Message.of("doctor.replication-in-clear", shard.where().label(), setting, unencrypted.stream()
                                         .map(server -> server.address().toString())
-                                        .collect(Collectors.joining(", ")),
-                        "Applications use TLS, but the primary sends their writes to the replicas in clear text",
-                        FixText.ofOptIn(
-                                cluster
-                                        ? "This cuts the node off until all nodes have it"
-                                        : "This cuts the replica off until it follows the TLS port of its primary",
+                                        .collect(Collectors.joining(", "))),
+                        Message.of("doctor.replication-in-clear.risk"),
+                        FixText.of(Message.of("doctor.replication-in-clear.fix", setting)).addOptIn(cluster
+                                        ? Message.of("doctor.replication-in-clear.cluster")
+                                        : Message.of("doctor.replication-in-clear.replica"),
                                 unencrypted.get(0).configSetFix(setting, "yes")));
             }
         }

@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Trials;
 import dev.lockstep.topology.internal.Causes;
@@ -99,7 +100,7 @@ record TrialResults(
         } catch (RedisCommandInterruptedException e) {
             throw e;
         } catch (RedisException e) {
-            failed.add(new NotChecked(rule, where.name(), Causes.rootMessage(e)));
+            failed.add(new NotChecked(rule, where.name(), Causes.localizableRootMessage(e)));
         }
     }
 }

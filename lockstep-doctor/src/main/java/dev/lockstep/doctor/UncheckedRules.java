@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -77,7 +78,7 @@ final class UncheckedRules {
             if (managed && !facts.isCluster() && NON_STANDALONE_RULES.contains(rule.code())) {
                 continue;
             }
-            Map<String, String> reasonByLocation = new LinkedHashMap<>();
+            Map<String, Message> reasonByLocation = new LinkedHashMap<>();
             // First, the servers at which a required query failed. Servers that are down are skipped, except for the
             // replicas that this rule must query.
             Stream<QueryStatus> replicaStatuses = facts.shards().stream()
@@ -93,7 +94,7 @@ final class UncheckedRules {
             // Then the live tests ("trials"), such as test logins, that gave no result.
             facts.trials().failed().stream()
                     .filter(trial -> trial.code().equals(rule.code()))
-                    .forEach(trial -> reasonByLocation.putIfAbsent(trial.where(), trial.why()));
+                    .forEach(trial -> reasonByLocation.putIfAbsent(trial.where(), trial.whyMessage()));
             facts.shards().forEach(shard -> addReplicaGaps(rule.code(), facts, shard, reasonByLocation));
             if (managed) {
                 facts.shards().stream()
@@ -111,17 +112,17 @@ final class UncheckedRules {
      * this process cannot reach.
      */
     private static void addReplicaGaps(
-            String code, ObservedFacts facts, ShardServers shard, Map<String, String> reasonByLocation) {
+            String code, ObservedFacts facts, ShardServers shard, Map<String, Message> reasonByLocation) {
         Server primary = shard.primary();
         if (primary != null
                 && primary.hidesReplication()
                 && (RULES_NEEDING_REPLICA_LIST.contains(code) || RULES_QUERYING_REPLICAS.contains(code))) {
-            reasonByLocation.put(primary.where().name(), "it does not show how it replicates");
+            reasonByLocation.put(primary.where().name(), Message.of("doctor.unchecked.no-replication-info"));
         }
         if (primary != null
                 && code.equals("passwords-differ")
                 && facts.trials().loadBalancedAddresses().contains(primary.address())) {
-            reasonByLocation.put(primary.where().name(), "a login at this address may reach any of several servers");
+            reasonByLocation.put(primary.where().name(), Message.of("doctor.unchecked.load-balanced"));
         }
         if (code.equals("replica-down")) {
             shard.replicas().stream()
@@ -132,12 +133,12 @@ final class UncheckedRules {
             shard.replicas()
                     .forEach(replica -> facts.asHiddenReplica(shard, replica)
                             .ifPresent(hidden ->
-                                    reasonByLocation.put(replica.where().name(), hidden.explanation())));
+                                    reasonByLocation.put(replica.where().name(), hidden.explanationMessage())));
         }
     }
 
     /** The topology contains only a primary's direct replicas, so the failure of a replica's replica would go unnoticed. */
-    private static void addChainedReplicas(ObservedFacts facts, Server replica, Map<String, String> reasonByLocation) {
+    private static void addChainedReplicas(ObservedFacts facts, Server replica, Map<String, Message> reasonByLocation) {
         LongStream.range(0, replica.info().number("connected_slaves", 0))
                 .mapToObj(i -> REPLICA_LINE.matcher(replica.info().text("slave" + i)))
                 .filter(line -> line.lookingAt() && Integer.parseInt(line.group(2)) <= 0xFFFF)
@@ -146,11 +147,11 @@ final class UncheckedRules {
                 .filter(address -> facts.servers().map(Server::address).noneMatch(address::equals))
                 .forEach(address -> reasonByLocation.put(
                         address.toString(),
-                        "it replicates from " + replica.where() + ", and the replicas of a replica are not examined"));
+                        Message.of("doctor.unchecked.chained", replica.where())));
     }
 
     private static void addManagedServiceGaps(
-            String code, ObservedFacts facts, Server primary, Map<String, String> reasonByLocation) {
+            String code, ObservedFacts facts, Server primary, Map<String, Message> reasonByLocation) {
         String where = primary.where().name();
         String field = REQUIRED_INFO_FIELD_BY_RULE.get(code);
         String setting = REQUIRED_SETTING_BY_RULE.get(code);
@@ -159,13 +160,13 @@ final class UncheckedRules {
                 && facts.trials().proxyFailure() == null) {
             reasonByLocation.putIfAbsent(
                     where,
-                    "a proxy shows a missing server only if it reports an error for one of the keys that were tried");
+                    Message.of("doctor.unchecked.behind-proxy"));
         } else if (ManagedService.PROVIDER_RULES.contains(code)) {
-            reasonByLocation.putIfAbsent(where, "a service or a proxy does not show how its servers are run");
+            reasonByLocation.putIfAbsent(where, Message.of("doctor.unchecked.managed"));
         } else if (field != null && !primary.info().values().containsKey(field)) {
-            reasonByLocation.putIfAbsent(where, "its INFO lacks the fields");
+            reasonByLocation.putIfAbsent(where, Message.of("doctor.unchecked.no-field", field));
         } else if (setting != null && !primary.settings().values().containsKey(setting)) {
-            reasonByLocation.putIfAbsent(where, "its CONFIG GET lacks the settings");
+            reasonByLocation.putIfAbsent(where, Message.of("doctor.unchecked.no-setting", setting));
         }
     }
 }

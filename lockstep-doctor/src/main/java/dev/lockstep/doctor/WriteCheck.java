@@ -2,6 +2,7 @@ package dev.lockstep.doctor;
 
 import static dev.lockstep.doctor.RecommendedSettings.MIN_REPLICAS_TO_WRITE;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.Keyspace;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,8 +16,8 @@ import java.util.stream.Stream;
  */
 record WriteCheck(Server server, RecommendedSettings recommended) {
 
-    static final String LOADING_FIX = "Wait until it has read it";
-    static final String EVICTION_CAVEAT = "Or, if it is only a cache, let it delete any key to make room";
+    static final Message LOADING_FIX = Message.of("doctor.loading.fix");
+    static final Message EVICTION_CAVEAT = Message.of("doctor.memory.evict");
 
     private static final String STOP_WRITES_SETTING = "stop-writes-on-bgsave-error";
     private static final String SAVE_SETTING = "save";
@@ -31,7 +32,7 @@ record WriteCheck(Server server, RecommendedSettings recommended) {
      *
      * @param error a description that starts with the Redis error code, such as {@code OOM}
      */
-    record Refusal(String error, FixText fix) {}
+    record Refusal(Message error, FixText fix) {}
 
     /** The settings that are needed besides this INFO to determine whether writes are accepted; usually none. */
     static List<String> settingsNeededFor(Fields info) {
@@ -54,9 +55,9 @@ record WriteCheck(Server server, RecommendedSettings recommended) {
         if (good < needed) {
             FixText lowerMinimumFix = recommended.fixFor(MIN_REPLICAS_TO_WRITE); // empty if the settings are unknown
             refusals.add(new Refusal(
-                    "NOREPLICAS: " + good + " replicas are in step, and " + MIN_REPLICAS_TO_WRITE + " is " + needed,
+                    Message.of("doctor.writes-refused.noreplicas", good, needed),
                     new FixText()
-                            .add("Bring the replicas back")
+                            .add(Message.of("doctor.writes-refused.noreplicas.fix"))
                             .add(lowerMinimumFix)
                             .addOptIn(
                                     RecommendedSettings.MIN_REPLICAS_CAVEAT,
@@ -66,43 +67,39 @@ record WriteCheck(Server server, RecommendedSettings recommended) {
         }
         if (cannotEvict() && usedBytes() > maxMemoryBytes()) {
             refusals.add(new Refusal(
-                    "OOM: its memory is full (maxmemory is " + Server.formatBytes(maxMemoryBytes()) + "), and "
-                            + info.text("maxmemory_policy") + " lets it evict nothing",
+                    Message.of("doctor.writes-refused.oom", Server.formatBytes(maxMemoryBytes()), info.text("maxmemory_policy")),
                     memoryFix()));
         }
         if (isBlockedByRdbError()) {
             refusals.add(new Refusal(
-                    "MISCONF: its last save to disk failed (" + RDB_STATUS + ":err)",
+                    Message.of("doctor.writes-refused.rdb", RDB_STATUS),
                     new FixText()
                             .add(failedSaveFix())
                             .addOptIn(
-                                    "Or let it accept writes that a restart will lose",
+                                    Message.of("doctor.writes-refused.rdb.ignore"),
                                     server.cliCommand("CONFIG SET " + STOP_WRITES_SETTING + " no"))));
         }
         if (isBlockedByAofError()) {
             refusals.add(new Refusal(
-                    "MISCONF: it cannot write its append-only file (" + AOF_WRITE_STATUS + ":err)",
-                    FixText.of(failedSaveFix())));
+                    Message.of("doctor.writes-refused.aof", AOF_WRITE_STATUS),
+                    failedSaveFix()));
         }
         if (info.is("loading", "1")) {
-            refusals.add(new Refusal("LOADING: it is reading its data from disk", FixText.of(LOADING_FIX)));
+            refusals.add(new Refusal(Message.of("doctor.writes-refused.loading"), FixText.of(LOADING_FIX)));
         }
         return refusals;
     }
 
     /** What to do about a failed save. */
-    String failedSaveFix() {
+    FixText failedSaveFix() {
         String folder = server.settings().text("dir");
         boolean aofFailed =
                 server.info().is(AOF_WRITE_STATUS, "err") || server.info().is(AOF_REWRITE_STATUS, "err");
         return new FixText()
                 .add(
-                        "Repair that on its machine. Its log says why: mostly "
-                                + (folder.isEmpty() ? "its folder" : FixText.sanitize(folder))
-                                + " is full or may not be written to, or the server may not reserve memory (vm.overcommit_memory=1). Then:")
-                .add(server.info().is(RDB_STATUS, "err") ? server.cliCommand("BGSAVE SCHEDULE") : "")
-                .add(aofFailed ? server.cliCommand("BGREWRITEAOF") : "")
-                .toString();
+                        Message.of("doctor.save-failed.fix", folder.isEmpty() ? Message.of("doctor.save-failed.directory") : FixText.sanitize(folder)))
+                .addCommands(server.info().is(RDB_STATUS, "err") ? server.cliCommand("BGSAVE SCHEDULE") : "")
+                .addCommands(aofFailed ? server.cliCommand("BGREWRITEAOF") : "");
     }
 
     /** The INFO fields that report a persistence error which is not known to block writes. */
@@ -154,8 +151,7 @@ record WriteCheck(Server server, RecommendedSettings recommended) {
     }
 
     FixText memoryFix() {
-        return new FixText()
-                .add(recommended.maxMemoryFix())
+        return FixText.of(Message.of("doctor.memory.fix")).add(recommended.maxMemoryFix())
                 .addOptIn(EVICTION_CAVEAT, server.configSetFix("maxmemory-policy", "allkeys-lru"));
     }
 }

@@ -25,7 +25,10 @@ public final class SlotTable {
 
     private final BitSet movingSlots;
 
-    private SlotTable(@Nullable String[] owners, BitSet movingSlots) {
+    private final String clusterNodes;
+
+    private SlotTable(@Nullable String[] owners, BitSet movingSlots, String clusterNodes) {
+        this.clusterNodes = clusterNodes;
         for (int slot = 0; slot < owners.length; slot++) {
             if (slot == 0 || !Objects.equals(owners[slot], owners[slot - 1])) {
                 this.owners.put(slot, Optional.ofNullable(owners[slot]));
@@ -40,7 +43,7 @@ public final class SlotTable {
      * @throws IllegalArgumentException if the text is no such answer, with what was seen
      */
     public static SlotTable parse(String clusterNodes) {
-        return new SlotTable(ClusterNodes.parse(clusterNodes).ownerIdsBySlot(), NodeLine.movingSlots(clusterNodes));
+        return new SlotTable(ClusterNodes.parse(clusterNodes).ownerIdsBySlot(), NodeLine.movingSlots(clusterNodes), clusterNodes);
     }
 
     /** The id of the node that is said to own a slot from 0 to 16383; null if the slot has no owner. */
@@ -48,6 +51,12 @@ public final class SlotTable {
         return owners.floorEntry(Objects.checkIndex(slot, KeySlot.COUNT))
                 .getValue()
                 .orElse(null);
+    }
+
+    /** What the reporting node says about the owner of a slot; null if the slot has no owner. */
+    public @Nullable NodeLine ownerLine(int slot) {
+        String prefix = owner(slot) + " ";
+        return clusterNodes.lines().filter(line -> line.startsWith(prefix)).findFirst().map(NodeLine::parse).orElse(null);
     }
 
     /** Slot 0, and each slot whose owner differs from that of the slot before it. */

@@ -1,25 +1,37 @@
 package dev.lockstep.doctor.internal;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
-import org.jspecify.annotations.Nullable;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
+import java.util.Objects;
 
 /** The texts of the "no-primary" finding. Shared with {@code lockstep watch}, which reports it before the full health check has run. */
 public final class NoPrimary {
 
     public static final String CODE = "no-primary";
-    public static final String IMPACT = "No application can write, and most cannot read";
-    public static final String FIX = "Start it, or see why no replica takes over: the other findings may say it";
+    public static final Message RISK = Message.of("doctor.no-primary.risk");
+    /** For an outage whose course is not known. */
+    public static final Message FIX = Message.of("doctor.no-primary.fix");
 
     private NoPrimary() {}
 
-    /**
-     * Describes the outage.
-     *
-     * @param shardSuffix names the shard, with a leading space; may be empty
-     * @param primary the unreachable primary; null if none is known
-     */
-    public static String describe(String shardSuffix, @Nullable Node primary) {
-        return "no primary answers" + shardSuffix
-                + (primary == null ? "" : ": " + primary.address() + ", " + primary.problem());
+    /** Describes the outage of a shard, which is named only in a cluster. */
+    public static Message describe(Shard shard, boolean cluster) {
+        Node primary = shard.primary();
+        Message problem = primary == null
+                ? Message.of("doctor.no-primary.none")
+                : Message.of("doctor.no-primary.unreachable", primary.address(), Objects.requireNonNullElse(primary.problemMessage(), Message.EMPTY));
+        return inShard(shard, cluster, problem);
+    }
+
+    /** In a cluster, puts the shard's slots or name before a problem. */
+    public static Message inShard(Shard shard, boolean cluster, Message problem) {
+        if (!cluster) {
+            return problem;
+        }
+        return shard.slots().isEmpty()
+                ? Message.of("doctor.no-primary.in-shard", shard.name(), problem)
+                : Message.of("doctor.no-primary.in-slots", SlotRange.text(shard.slots()), problem);
     }
 }

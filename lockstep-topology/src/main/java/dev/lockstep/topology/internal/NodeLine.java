@@ -12,6 +12,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param address {@code host:port@busport,hostname,more}, as the line has it
  * @param primaryId the id of a replica's primary; null if the line names none
+ * @param pingSentMillis when the oldest unanswered ping was sent, on the reporting node's clock; 0 if there is none
+ * @param pongReceivedMillis when the last reply arrived, likewise
  * @param ranges the slots that the node owns, in the order of the line
  * @param migrating the slots that leave the node, each with the id of its destination; only the reporting node's own line has some
  * @param importing the slots that arrive at the node, each with the id of its origin; likewise
@@ -22,6 +24,9 @@ public record NodeLine(
         List<String> flags,
         @Nullable String primaryId,
         long epoch,
+        long pingSentMillis,
+        long pongReceivedMillis,
+        boolean connected,
         List<Range> ranges,
         Map<Integer, String> migrating,
         Map<Integer, String> importing) {
@@ -103,6 +108,9 @@ public record NodeLine(
                 List.of(fields[2].split(",", -1)),
                 fields[3].equals("-") ? null : fields[3],
                 epoch,
+                millisOrZero(fields[4]),
+                millisOrZero(fields[5]),
+                fields[7].equals("connected"),
                 new ArrayList<>(),
                 new HashMap<>(),
                 new HashMap<>());
@@ -110,6 +118,15 @@ public record NodeLine(
             line.addSlots(fields[i]);
         }
         return line;
+    }
+
+    /** Routing does not need these times, so an emulated cluster may put anything there. */
+    private static long millisOrZero(String field) {
+        try {
+            return Long.parseLong(field);
+        } catch (NumberFormatException e) {
+            return 0;
+        }
     }
 
     /** {@code 7}, {@code 7-9}, {@code [7->-id]} or {@code [7-<-id]}. */

@@ -1,0 +1,83 @@
+package dev.lockstep.doctor;
+
+import dev.lockstep.topology.Message;
+import java.util.List;
+import java.util.Optional;
+
+/** Derives a {@link FailoverForecast} from the sentinels' replies to {@code SENTINEL MASTER} and {@code SENTINEL CKQUORUM}. */
+final class SentinelForecast {
+
+    /** A sentinel pings once a second, so an older ping without a reply is not merely in flight. */
+    private static final long IN_FLIGHT_MILLIS = 1_000;
+
+    private static final long TILT_SECONDS = 30;
+
+    private SentinelForecast() {}
+
+    static Optional<FailoverForecast> of(ObservedFacts facts, ShardServers shard) {
+        List<Sentinel> sentinels = facts.sentinels().stream()
+                .filter(sentinel -> sentinel.masterFields().values().containsKey(SentinelRules.DOWN_AFTER))
+                .toList();
+        if (sentinels.isEmpty()) {
+            return Optional.empty();
+        }
+        boolean inProgress = sentinels.stream().anyMatch(sentinel -> hasFlag(sentinel, "failover_in_progress"));
+        // The sentinels do not adopt a replica that was promoted by hand.
+        Optional<Server> promoted = shard.replicas().stream()
+                .filter(replica -> replica.isPrimary() && replica.info().is("loading", "0"))
+                .filter(replica -> inProgress || (shard.primary() != null && sentinels.stream().anyMatch(sentinel -> replica.address().equals(sentinel.namedPrimary()))))
+                .findFirst();
+        if (promoted.isPresent()) {
+            return promoted.map(FailoverForecast::promoted);
+        }
+        long quorum = sentinels.stream().mapToLong(sentinel -> sentinel.masterFields().number("quorum", 1)).min().orElseThrow();
+        int votes = (int) Math.max(1, Math.min(quorum, sentinels.size()));
+        if (!inProgress && sentinels.stream().filter(SentinelForecast::missesPrimary).count() < votes) {
+            return Optional.of(new FailoverForecast(FailoverForecast.Kind.UNDETECTED, Message.of("doctor.failover.sentinel.undetected")));
+        }
+        if (sentinels.stream().noneMatch(sentinel -> sentinel.quorumError().isEmpty())) {
+            return Optional.of(FailoverForecast.impossible(Message.of("doctor.failover.sentinel.no-quorum")));
+        }
+        long detectionMillis = sentinels.stream().mapToLong(SentinelForecast::millisUntilDown).sorted().toArray()[votes - 1];
+        return FailoverForecast.withoutCandidate(shard).or(() -> Optional.of(timed(facts, inProgress, detectionMillis)));
+    }
+
+    private static FailoverForecast timed(ObservedFacts facts, boolean inProgress, long detectionMillis) {
+        if (!inProgress && -detectionMillis > FailoverForecast.OVERDUE_MILLIS) {
+            return FailoverForecast.overdue(-detectionMillis);
+        }
+        if (inProgress || detectionMillis <= 0) {
+            return FailoverForecast.expected(Message.of("doctor.failover.sentinel.in-progress"));
+        }
+        long seconds = FailoverForecast.secondsUntilPromotion(detectionMillis);
+        // CKQUORUM counts a sentinel that has died with the primary until down-after-milliseconds has passed.
+        return FailoverForecast.expected(facts.electorate().hasMajority()
+                ? Message.of("doctor.failover.sentinel.eta", seconds)
+                : Message.of("doctor.failover.sentinel.eta-if-majority", seconds, facts.electorate().countMessage()));
+    }
+
+    private static boolean missesPrimary(Sentinel sentinel) {
+        return hasFlag(sentinel, "s_down") || hasFlag(sentinel, "disconnected") || silenceMillis(sentinel) > IN_FLIGHT_MILLIS;
+    }
+
+    /** The time until the sentinel flags the primary as down; negative if it has. */
+    private static long millisUntilDown(Sentinel sentinel) {
+        Fields master = sentinel.masterFields();
+        long millis = hasFlag(sentinel, "s_down")
+                ? -master.number("s-down-time", 0)
+                : master.number(SentinelRules.DOWN_AFTER, 0) - silenceMillis(sentinel);
+        return sentinel.info().is("sentinel_tilt", "1")
+                ? Math.max(millis, 1_000 * (TILT_SECONDS - sentinel.info().number("sentinel_tilt_since_seconds", 0)))
+                : millis;
+    }
+
+    /** As Sentinel counts it: since the oldest unanswered ping, or without a connection since the last valid reply. */
+    private static long silenceMillis(Sentinel sentinel) {
+        long unanswered = sentinel.masterFields().number("last-ping-sent", 0);
+        return unanswered == 0 && hasFlag(sentinel, "disconnected") ? sentinel.masterFields().number("last-ok-ping-reply", 0) : unanswered;
+    }
+
+    private static boolean hasFlag(Sentinel sentinel, String flag) {
+        return List.of(sentinel.masterFields().text("flags").split(",", -1)).contains(flag);
+    }
+}
