@@ -52,7 +52,8 @@ public final class Backup {
     public static Backup of(Deployment source, Path folder) {
         if (source.database() != 0) {
             throw new IllegalArgumentException(
-                    "The URI names database " + source.database() + ", and a backup takes all databases; leave it out");
+                    "The URI selects database " + source.database()
+                            + ", but a backup includes all databases; remove the database from the URI");
         }
         return new Backup(source, folder, new BackupOptions());
     }
@@ -91,7 +92,7 @@ public final class Backup {
 
     private static Duration requireAtLeastOneSecond(Duration time) {
         if (time.toSeconds() < 1) {
-            throw new IllegalArgumentException("A time of " + time.toMillis() + " ms; expected a second or more");
+            throw new IllegalArgumentException("The duration must be at least 1 s, but was " + time.toMillis() + " ms");
         }
         return time;
     }
@@ -183,7 +184,7 @@ public final class Backup {
         } catch (OperatorNeededException e) {
             throw e.toApiException();
         } catch (IOException e) {
-            throw new SyncException("The backup in " + folder + " cannot be written: " + e, e);
+            throw new SyncException("Cannot write the backup in " + folder + ": " + e, e);
         }
     }
 

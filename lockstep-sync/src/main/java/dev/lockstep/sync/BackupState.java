@@ -3,6 +3,7 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.StaleMarkerFile;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.topology.Message;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
@@ -19,6 +20,7 @@ import java.util.Optional;
  * @param gaps the time ranges since the oldest moment that cannot be restored, oldest first
  * @param bytes the total size of the files
  * @param damage a message for each file that is missing, has the wrong size or cannot be parsed
+ * @param damageMessages <b>Internal:</b> {@code damage} in a form that can be translated
  */
 public record BackupState(
         String deployment,
@@ -27,7 +29,8 @@ public record BackupState(
         List<BackupState.Moment> moments,
         List<BackupState.Gap> gaps,
         long bytes,
-        List<String> damage) {
+        List<String> damage,
+        List<Message> damageMessages) {
 
     /** An exact moment: a named point in time that is consistent across all shards. */
     public record Moment(String name, Instant time) {}
@@ -39,6 +42,19 @@ public record BackupState(
         moments = List.copyOf(moments);
         gaps = List.copyOf(gaps);
         damage = List.copyOf(damage);
+        damageMessages = List.copyOf(damageMessages);
+    }
+
+    /** Creates a state whose damage is the same text in all languages. */
+    public BackupState(
+            String deployment,
+            Optional<Instant> oldest,
+            Optional<Instant> latest,
+            List<BackupState.Moment> moments,
+            List<BackupState.Gap> gaps,
+            long bytes,
+            List<String> damage) {
+        this(deployment, oldest, latest, moments, gaps, bytes, damage, damage.stream().map(Message::verbatim).toList());
     }
 
     /**

@@ -50,8 +50,8 @@ public final class CutOverOrder {
 
     static void requireNoDatabase(Deployment target) {
         if (target.database() != 0) {
-            throw new IllegalArgumentException("The target's URI names database " + target.database()
-                    + "; expected the URI that sync was given, which names none");
+            throw new IllegalArgumentException("The target URI selects database " + target.database()
+                    + "; use the same URI as for sync, without a database");
         }
     }
 

@@ -51,8 +51,8 @@ public final class Load {
 
     private static Load of(LoadSource source, Deployment target, LoadOptions loadOptions) {
         if (target.database() != 0) {
-            throw new IllegalArgumentException("The target's URI names database " + target.database()
-                    + "; leave that out, and use --map-database 0=" + target.database());
+            throw new IllegalArgumentException("The target URI selects database " + target.database()
+                    + "; remove it from the URI, and use --map-database 0=" + target.database());
         }
         return new Load(
                 source,
@@ -69,7 +69,7 @@ public final class Load {
      */
     public static From from(Path... paths) {
         if (paths.length == 0) {
-            throw new IllegalArgumentException("No path was given; expected a file or a folder");
+            throw new IllegalArgumentException("No path was given; expected a file or a directory");
         }
         return new From(List.of(paths));
     }
@@ -101,11 +101,12 @@ public final class Load {
         SyncSettings next = setters.apply(new SyncSettings(target, target, options));
         if (next.selection().metadataKeys().isNamed()) {
             throw new IllegalArgumentException(
-                    "Files are loaded once, so they need no --copy-name. Keep their keys apart with --map-prefix");
+                    "--copy-name is not supported when loading files. Use --map-prefix to keep their keys"
+                            + " separate");
         }
         if (next.selection().mergesDatabases()) {
-            throw new IllegalArgumentException("--map-database makes one database of several, whose keys could meet."
-                    + " Choose one of them with --databases");
+            throw new IllegalArgumentException("--map-database merges several databases into one, so key names could collide. Select"
+                    + " one of them with --databases");
         }
         return new Load(source, next.target(), next.options(), loadOptions, listener);
     }

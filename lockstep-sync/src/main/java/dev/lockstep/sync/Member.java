@@ -22,11 +22,12 @@ public record Member(int index, int count) {
     /** @throws IllegalArgumentException if a number is out of its range */
     public Member {
         if (count < 1 || count > MOST) {
-            throw new IllegalArgumentException("There cannot be " + count + " members; expected 1 to " + MOST);
+            throw new IllegalArgumentException("Invalid number of sync processes (members): " + count
+                    + "; expected 1 to " + MOST);
         }
         if (index < 0 || index >= count) {
-            throw new IllegalArgumentException("There is no member " + index + "/" + count
-                    + ". Members count from 0, so the last one is " + (count - 1) + "/" + count);
+            throw new IllegalArgumentException("Invalid member " + index + "/" + count
+                    + ": members are numbered from 0, so the last one is " + (count - 1) + "/" + count);
         }
     }
 
@@ -39,7 +40,7 @@ public record Member(int index, int count) {
         Matcher matcher = TEXT_PATTERN.matcher(text);
         if (!matcher.matches()) {
             throw new IllegalArgumentException(
-                    "'" + text + "' is no member; expected its number and the number of members, such as 0/3");
+                    "Invalid member '" + text + "': expected INDEX/COUNT, such as 0/3");
         }
         return new Member(Integer.parseInt(matcher.group(1)), Integer.parseInt(matcher.group(2)));
     }

@@ -65,7 +65,7 @@ public final class Sync implements AutoCloseable {
             return new Sync(settings);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new SyncException("Interrupted before the copy began", e);
+            throw new SyncException("Interrupted before the copy started", e);
         } catch (RuntimeException e) {
             throw SyncException.fromStartupFailure(e);
         }

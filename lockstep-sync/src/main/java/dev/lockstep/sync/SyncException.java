@@ -3,13 +3,15 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SourceLostDataException;
+import dev.lockstep.topology.Message;
 import org.jspecify.annotations.Nullable;
 
 /** A copy or a comparison cannot continue. The message says what was seen, what was expected and what to do next. */
-public final class SyncException extends RuntimeException {
+public final class SyncException extends RuntimeException implements Message.Carrier {
 
     private final boolean sourceLostData;
     private boolean serverWasNotReady;
+    private @Nullable Message message;
 
     public SyncException(String message) {
         super(message);
@@ -21,6 +23,29 @@ public final class SyncException extends RuntimeException {
         super(message, cause instanceof SourceLostDataException ? null : cause);
         this.sourceLostData = cause instanceof SourceLostDataException
                 || (cause instanceof SyncException syncCause && syncCause.sourceLostData);
+    }
+
+    /**
+     * <b>Internal:</b> Creates an exception whose message can be translated.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public static SyncException of(Message message, @Nullable Throwable cause) {
+        SyncException exception = new SyncException(message.toString(), cause);
+        exception.message = message;
+        return exception;
+    }
+
+    /**
+     * <b>Internal:</b> The message in a form that can be translated.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    @Override
+    public @Nullable Message localizableMessage() {
+        return message;
     }
 
     /** Whether the copy refuses to go on because its source has lost its data. {@link SyncSettings#acceptLoss} lets it go on. */

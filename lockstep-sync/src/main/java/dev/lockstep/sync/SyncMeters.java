@@ -47,25 +47,25 @@ public final class SyncMeters implements MeterBinder {
 
     @Override
     public void bindTo(MeterRegistry registry) {
-        gauge("lockstep.sync.lag.bytes", "How much of the source's stream the target lacks", sum(Lane::lagBytes))
+        gauge("lockstep.sync.lag.bytes", "Replication lag of the target in bytes", sum(Lane::lagBytes))
                 .baseUnit("bytes")
                 .register(registry);
-        gauge("lockstep.sync.lag.seconds", "The age of the oldest write that the target lacks", SyncMeters::lagSeconds)
+        gauge("lockstep.sync.lag.seconds", "Age of the oldest write not yet applied to the target", SyncMeters::lagSeconds)
                 .baseUnit("seconds")
                 .register(registry);
         for (SyncProgress.Phase phase : SyncProgress.Phase.values()) {
-            gauge("lockstep.sync.shards", "Shards of the source in this phase", count(shard -> shard.phase() == phase))
+            gauge("lockstep.sync.shards", "Source shards in this phase", count(shard -> shard.phase() == phase))
                     .tag("phase", phase.name().toLowerCase(Locale.ROOT))
                     .register(registry);
         }
-        gauge("lockstep.sync.hindered", "Shards that make no progress", count(Lane::isHindered))
+        gauge("lockstep.sync.hindered", "Source shards whose copy is stalled", count(Lane::isHindered))
                 .register(registry);
         gauge(
                         "lockstep.sync.in.step",
-                        "1 while the target holds all that the source was seen to have written",
+                        "1 if the target has reached the source's last known offset",
                         current -> current.isInStep() ? 1 : 0)
                 .register(registry);
-        gauge("lockstep.sync.keys", "Keys of the latest snapshots that have been copied", sum(Lane::keys))
+        gauge("lockstep.sync.keys", "Keys copied from the latest snapshots", sum(Lane::keys))
                 .register(registry);
         counter("lockstep.sync.units", "Commands and transactions that have been applied", sum(Lane::units))
                 .register(registry);

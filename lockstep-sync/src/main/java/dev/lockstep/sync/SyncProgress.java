@@ -1,5 +1,6 @@
 package dev.lockstep.sync;
 
+import dev.lockstep.topology.Message;
 import java.time.Duration;
 import java.util.List;
 
@@ -44,6 +45,7 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
      * @param lagMillis the age of the oldest write that the source's primary has and the target lacks
      * @param trouble a message that says what stalls the copy or keeps it from becoming live; empty if nothing does
      * @param isOnlyDelayed whether writes are still being applied, so that {@code trouble} only explains why the copy is not live yet
+     * @param problemMessage <b>Internal:</b> {@code trouble} in a form that can be translated
      */
     public record Lane(
             String shard,
@@ -56,7 +58,24 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
             long units,
             long lagMillis,
             String trouble,
-            boolean isOnlyDelayed) {
+            boolean isOnlyDelayed,
+            Message problemMessage) {
+
+        /** Creates an entry whose problem is the same text in all languages. */
+        public Lane(
+                String shard,
+                Phase phase,
+                long snapshotBytes,
+                long snapshotTotal,
+                long keys,
+                long applied,
+                long written,
+                long units,
+                long lagMillis,
+                String trouble,
+                boolean isOnlyDelayed) {
+            this(shard, phase, snapshotBytes, snapshotTotal, keys, applied, written, units, lagMillis, trouble, isOnlyDelayed, Message.verbatim(trouble));
+        }
 
         /** Creates an entry with {@code isOnlyDelayed} set to false. */
         public Lane(

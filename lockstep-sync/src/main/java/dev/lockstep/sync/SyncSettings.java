@@ -39,8 +39,10 @@ public final class SyncSettings {
     static SyncSettings of(Deployment source, Deployment target) {
         if (source.database() != 0 || target.database() != 0) {
             throw new IllegalArgumentException(
-                    "A URI names a database (" + source.database() + " and " + target.database()
-                            + "), and a copy takes each to that of the same number; leave it out, and choose by --databases");
+                    "The URIs must not select a database (source: " + source.database() + ", target: "
+                            + target.database()
+                            + "), because each database is copied to the one with the same number; use --databases"
+                            + " to select databases");
         }
         return new SyncSettings(source, target, new CopyOptions());
     }
@@ -56,7 +58,7 @@ public final class SyncSettings {
     /** The maximum size of the spool folder per source shard; 8 GiB if not set. */
     public SyncSettings spoolBytes(long maxBytes) {
         if (maxBytes < 1 << 20) {
-            throw new IllegalArgumentException("A spool of " + maxBytes + " bytes; expected at least 1 MiB");
+            throw new IllegalArgumentException("The spool size must be at least 1 MiB, but was " + maxBytes + " bytes");
         }
         return with(next -> next.maxSpoolBytes = maxBytes);
     }
@@ -192,7 +194,7 @@ public final class SyncSettings {
      */
     public SyncSettings databases(Set<Integer> numbers) {
         if (numbers.stream().anyMatch(number -> number < 0)) {
-            throw new IllegalArgumentException("The number of a database is 0 or more; got " + numbers);
+            throw new IllegalArgumentException("Database numbers must not be negative, but were " + numbers);
         }
         return withSelection(numbers, selection().filter());
     }
@@ -256,7 +258,8 @@ public final class SyncSettings {
 
     private static long requireValidRate(long maxPerSecond) {
         if (maxPerSecond < 0) {
-            throw new IllegalArgumentException("A rate is a number per second, 0 for no limit; got " + maxPerSecond);
+            throw new IllegalArgumentException("The rate per second must not be negative (0 means unlimited), but was "
+                    + maxPerSecond);
         }
         return maxPerSecond;
     }
@@ -294,8 +297,9 @@ public final class SyncSettings {
     private SyncSettings validateForCopy() {
         if (options.existing == Existing.KEEP) {
             throw new SyncException(
-                    "--existing keep is for a restore or a load of files: a copy that follows its source must"
-                            + " be the only writer of its keys. Choose fail or replace, or take a backup and restore it");
+                    "--existing keep only applies to restoring or loading files: a continuous sync must be"
+                            + " the only writer of its keys. Use --existing fail or --existing replace, or take a"
+                            + " backup and restore it");
         }
         if (!options.member.isOnly()) {
             validateMemberSettings();
@@ -305,16 +309,16 @@ public final class SyncSettings {
 
     private void validateMemberSettings() {
         if (source.mode() != Deployment.Mode.CLUSTER) {
-            throw new SyncException("Members share the shards of a cluster, and the source " + source
-                    + " has one shard. Leave out --member, or name the source with redis-cluster://");
+            throw new SyncException("--member splits the shards of a cluster among sync processes, but the source "
+                    + source + " has only one shard. Remove --member, or use a redis-cluster:// URI for the source");
         }
         if (options.existing == Existing.WIPE) {
-            throw new SyncException("--existing wipe cannot go with --member, since a flush would remove what other"
-                    + " members have copied. Empty the target first, or choose --existing replace");
+            throw new SyncException("--existing wipe cannot be combined with --member, because the flush would delete keys"
+                    + " that other sync processes have copied. Empty the target first, or use --existing" + " replace");
         }
         if (options.endsByCutOver) {
-            throw new SyncException("A member cannot cut over by itself. Leave all members running, and give the order"
-                    + " with lockstep cut-over");
+            throw new SyncException("A sync process started with --member cannot cut over on its own. Keep all members"
+                    + " running, and run lockstep cut-over");
         }
     }
 

@@ -151,7 +151,7 @@ class AbandonedSourceIT {
                                 .way(way),
                         BOUND)) {
             endpoint.moveTo(former);
-            writeToFormerUntil(() -> sync.progress().toString().contains("now leads to another primary"));
+            writeToFormerUntil(() -> sync.progress().toString().contains("now points to a different primary"));
             assertThatThrownBy(() -> sync.cutOver(BOUND, () -> true, step -> {}))
                     .hasMessageContaining("Do not switch");
             promoted.command("FLUSHALL");

@@ -39,8 +39,8 @@ class AllShardsFirstIT {
             try (Sync sync =
                     Copies.slow(source, target, spool).existing(Existing.WIPE).start()) {
                 SyncProgress.Lane waiting =
-                        Copies.awaitTrouble(sync, BOUND, "when all source shards have been checked; it waits for ");
-                assertThat(waiting.problem()).as("it names one shard").matches(".* it waits for \\w+");
+                        Copies.awaitTrouble(sync, BOUND, "once all source shards have been checked; waiting for ");
+                assertThat(waiting.problem()).as("it names one shard").matches(".* waiting for \\w+");
                 assertThat(Copies.count(target, "old:")).isEqualTo(100);
                 assertThat(Copies.count(target, "new:")).isZero();
 
@@ -60,7 +60,7 @@ class AllShardsFirstIT {
             Copies.fill(source, "{a}", 100, 1);
             Copies.fill(target, "{b}", 100, 1);
             try (Sync sync = Copies.slow(source, target, spool).start()) {
-                Copies.awaitTrouble(sync, BOUND, "the source holds no key");
+                Copies.awaitTrouble(sync, BOUND, "the source is empty");
                 await().atMost(BOUND).until(() -> Copies.count(target, "{a}") == 100);
                 assertThat(Copies.count(target, "{b}")).isEqualTo(100);
             }

@@ -59,12 +59,12 @@ class BackupFormatIT {
                     .isEqualTo(List.of("in the snapshot", "before the moment"));
 
             Load latest = Restore.latest(folder).to(uri);
-            assertThatThrownBy(latest::run).hasMessageContaining("keys already");
+            assertThatThrownBy(latest::run).hasMessageContaining("The target already has");
             assertThat(latest.with(settings -> settings.existing(Existing.WIPE))
                             .run()
                             .targetKeys())
                     .isEqualTo(2);
-            assertThat(target.primary().command("LINDEX", "list", "2")).isEqualTo("after it");
+            assertThat(target.primary().command("LINDEX", "list", "2")).isEqualTo("later one");
         }
     }
 
@@ -83,7 +83,7 @@ class BackupFormatIT {
                     .to(uri)
                     .with(settings -> settings.existing(Existing.WIPE))
                     .run();
-            assertThat(target.primary().command("LINDEX", "list", "2")).isEqualTo("after it");
+            assertThat(target.primary().command("LINDEX", "list", "2")).isEqualTo("later one");
             assertThat(target.primary().command("GET", "key")).isEqualTo("value");
         }
     }
@@ -116,7 +116,7 @@ class BackupFormatIT {
         try (LocalDeployment target = LocalRedis.standalone().start()) {
             Restore.latest(copy).to(Deployment.parse(Copies.slow(target.uri()))).run();
             assertThat(target.primary().command("LRANGE", "list", "0", "-1"))
-                    .isEqualTo(List.of("in the snapshot", "before the moment", "after it", "continued"));
+                    .isEqualTo(List.of("in the snapshot", "before the moment", "later one", "continued"));
         }
     }
 
@@ -133,7 +133,7 @@ class BackupFormatIT {
             target.primary().command("FLUSHALL");
             Restore.latest(stored).to(uri).run();
             assertThat(target.primary().command("LRANGE", "list", "0", "-1"))
-                    .isEqualTo(List.of("in the snapshot", "before the moment", "after it"));
+                    .isEqualTo(List.of("in the snapshot", "before the moment", "later one"));
         }
     }
 
@@ -186,7 +186,7 @@ class BackupFormatIT {
         Files.writeString(moments, Files.readString(moments).replace("1798429070942", "" + late.toEpochMilli()));
 
         assertThatThrownBy(() -> Restore.at(folder, second))
-                .hasMessageContainingAll("too late", "before it is " + before, "after it is " + late);
+                .hasMessageContainingAll("too late", "earlier one is " + before, "later one is " + late);
         assertThat(Restore.at(folder, before).time()).isEqualTo(before);
         assertThat(Restore.at(folder, second.plusMillis(500)).time()).isEqualTo(late);
         assertThat(check().verdict()).isEqualTo(FileCheck.Verdict.SOUND);

@@ -88,7 +88,7 @@ class BackupIT {
                 backup.moment("marked");
                 DataSet.change(writer);
                 running.awaitMoment();
-                assertThatThrownBy(backup::once).hasMessageContaining("Another backup writes");
+                assertThatThrownBy(backup::once).hasMessageContaining("Another backup (process ");
             }
 
             assertThat(startedFrom(plain, firstRun())).isEqualTo(digest(source));
@@ -132,7 +132,7 @@ class BackupIT {
             Awaitility.await()
                     .atMost(RunningBackup.BOUND)
                     .untilAsserted(() ->
-                            assertThat(running.warnings).anyMatch(text -> text.contains("another replication ID")));
+                            assertThat(running.warnings).anyMatch(text -> text.contains("because the replication ID of")));
         }
     }
 
@@ -325,7 +325,7 @@ class BackupIT {
                 Path first = firstRun();
                 Awaitility.await()
                         .atMost(RunningBackup.BOUND)
-                        .until(() -> running.warnings.toString().contains("exit code 1"));
+                        .until(() -> running.warnings.toString().contains("exited with code 1"));
                 Files.createFile(temp.resolve("up"));
                 Awaitility.await().atMost(RunningBackup.BOUND).until(() -> {
                     source.primary().command("INCR", "count");

@@ -350,7 +350,7 @@ class BackupNightIT {
                 try {
                     Awaitility.await().atMost(RunningBackup.BOUND).until(() -> {
                         source.primary().command("INCR", "count");
-                        return running.warnings.toString().contains("so it was deleted");
+                        return running.warnings.toString().contains("which no retained restore point needs");
                     });
                 } finally {
                     Files.delete(hangs);

@@ -96,7 +96,7 @@ class CutOverOrderIT {
                             .flatMap(node -> ((List<?>) node.command("KEYS", "lockstep:*")).stream()))
                     .map(String::valueOf)
                     .containsExactly(MetadataKeys.cutOverMarksKey());
-            assertThatThrownBy(CutOverOrder.to(at(fresh))::give).hasMessageContaining("has ended the copy already");
+            assertThatThrownBy(CutOverOrder.to(at(fresh))::give).hasMessageContaining("already ended the copy");
 
             Copies.fill(fresh, "later:", 20, 10);
             Map<String, String> inUse = Contents.of(fresh, 1, 0);
@@ -132,11 +132,11 @@ class CutOverOrderIT {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             Copies.fill(source, "a:", 10, 10);
-            assertThatThrownBy(CutOverOrder.to(at(target))::give).hasMessageContaining("No sync copies to this target");
+            assertThatThrownBy(CutOverOrder.to(at(target))::give).hasMessageContaining("No sync is copying to this target");
             try (Sync sync = takingOrders(
                     Copies.slow(source, target, spool).copyName("a").include("a:*"),
                     Verify.between(at(source), at(target)).include("a:*").sharedTarget())) {
-                assertThatThrownBy(CutOverOrder.to(at(target))::give).hasMessageContaining("It has the copies [a]");
+                assertThatThrownBy(CutOverOrder.to(at(target))::give).hasMessageContaining("The target has the named copies [a]");
                 CutOverOrder order = CutOverOrder.to(at(target)).copyName("a");
                 target.primary().command("SET", "a:3", "wrong");
                 OrderedCutOver first = order.give();
@@ -173,17 +173,17 @@ class CutOverOrderIT {
                         () -> written.command("INCR", "counter"), 0, 20, TimeUnit.MILLISECONDS);
                 CutOverOrder order = CutOverOrder.to(at(target)).pause(false);
                 assertThatThrownBy(order.listener(atFirstLine(() -> {
-                            assertThatThrownBy(order::give).hasMessageContaining("Another order");
+                            assertThatThrownBy(order::give).hasMessageContaining("Another cut-over request");
                             Thread.currentThread().interrupt();
                         }))::give)
                         .isInstanceOf(InterruptedException.class);
-                assertThat(logOfSync).anyMatch(line -> line.contains("the order was withdrawn"));
+                assertThat(logOfSync).anyMatch(line -> line.contains("the request was withdrawn"));
 
                 Runnable hang = () -> await().atMost(BOUND)
-                        .until(() -> logOfSync.stream().anyMatch(line -> line.contains("has died, hangs")));
+                        .until(() -> logOfSync.stream().anyMatch(line -> line.contains("has crashed, is hung")));
                 assertThatThrownBy(order.listener(atFirstLine(hang))::give)
                         .isInstanceOf(SyncException.class)
-                        .hasMessageContaining("called off")
+                        .hasMessageContaining("cancelled")
                         .hasMessageEndingWith("Sync keeps running");
                 application.shutdownNow();
                 assertThat(sync.awaitOrderedCutOver(Duration.ZERO)).isEmpty();
@@ -213,7 +213,7 @@ class CutOverOrderIT {
                     await().atMost(BOUND).until(() -> (Long) target.primary().command("PTTL", request) < 2_000);
                     replica.command("CLIENT", "UNPAUSE");
                     await().atMost(BOUND)
-                            .until(() -> logOfSync.stream().anyMatch(line -> line.matches(".*(has died|Pausing).*")));
+                            .until(() -> logOfSync.stream().anyMatch(line -> line.matches(".*(has crashed|Pausing).*")));
                 };
                 assertThatThrownBy(CutOverOrder.to(at(target)).listener(atFirstLine(hang))::give)
                         .hasMessageEndingWith("Sync keeps running");
@@ -233,7 +233,7 @@ class CutOverOrderIT {
                     @Override
                     public void step(String line) {
                         logOfSync.add(line);
-                        if (line.contains("holds all") && target.primary().command("GET", "key:1") != null) {
+                        if (line.contains("has all acknowledged") && target.primary().command("GET", "key:1") != null) {
                             // Only the hand-over reads it, after the copier has stopped.
                             target.primary().command("HDEL", MetadataKeys.UNNAMED.checkpointKey(0), "1:sign:record");
                         }

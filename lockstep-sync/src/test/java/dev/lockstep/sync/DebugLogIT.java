@@ -58,7 +58,7 @@ class DebugLogIT {
             source.primary().command("CONFIG", "SET", "repl-diskless-sync-delay", "3600");
 
             try (Sync sync = Copies.slow(source, target, spool).start()) {
-                String waiting = source.primary().port() + " to answer PSYNC";
+                String waiting = source.primary().port() + " to reply to PSYNC";
                 await().atMost(TIMEOUT).untilAsserted(() -> assertThat(lines).anyMatch(line -> line.endsWith(waiting)));
                 assertThat(lines).noneMatch(line -> line.contains("Receiving"));
 

@@ -188,7 +188,7 @@ class DistanceIT {
                 Awaitility.await().atMost(BOUND).until(() -> {
                     writer.send("RENAME", "a", "b");
                     writer.send("RENAME", "b", "a");
-                    return sync.progress().lanes().get(0).problem().contains("across slots");
+                    return sync.progress().lanes().get(0).problem().contains("cross-slot");
                 });
                 assertThat(sync.progress().lanes().get(0).isHindered()).isFalse();
             }

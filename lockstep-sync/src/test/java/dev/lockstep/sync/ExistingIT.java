@@ -77,8 +77,7 @@ class ExistingIT {
             assertThatThrownBy(() -> copy(settings))
                     .isInstanceOf(SyncException.class)
                     .hasMessageContaining(
-                            "The target has 1 keys already, such as 'a\\x0d\\x0ab' (database 1), and no copy has"
-                                    + " brought them")
+                            "The target already has 1 key, such as 'a\\x0d\\x0ab' (database 1), not written by an earlier sync")
                     .hasMessageContaining("--existing replace");
             assertThatThrownBy(() -> copy(settings))
                     .as("it was not taken for a copy")

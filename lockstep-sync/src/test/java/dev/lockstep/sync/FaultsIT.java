@@ -87,7 +87,7 @@ class FaultsIT {
             goesOn(sync);
             server.command("REPLICAOF", "127.0.0.1", "1");
             count(500);
-            Copies.awaitTrouble(sync, BOUND, "no primary that answers: ");
+            Copies.awaitTrouble(sync, BOUND, "no reachable primary: ");
             server.command("REPLICAOF", "NO", "ONE");
             goesOn(sync);
             admin.ok("CONFIG", "SET", "requirepass", "another");
@@ -143,7 +143,7 @@ class FaultsIT {
                 assertThatThrownBy(() -> sync.await(Duration.ofMillis(50), now -> {}))
                         .isInstanceOf(SyncException.class)
                         .hasMessageContaining(
-                                other.primary().port() + " does not know of this copy, and holds other data");
+                                other.primary().port() + " has no record of this copy, and holds other data");
             }
             assertThat(other.primary().command("GET", "other")).isEqualTo("1");
             server.command("REPLICAOF", "NO", "ONE");

@@ -173,7 +173,7 @@ class FenceIT {
             Copies.inStep(Copies.slow(source, target, spool).listener(into(warnings)), BOUND)
                     .close();
 
-            assertThat(warnings).anyMatch(text -> text.contains("CLIENT KILL, and it refuses WATCH too"));
+            assertThat(warnings).anyMatch(text -> text.contains("CLIENT KILL, and it also rejects WATCH"));
             assertThat(target.primary().command("GET", "a")).isEqualTo("1");
         }
     }

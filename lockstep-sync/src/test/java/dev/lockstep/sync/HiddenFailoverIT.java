@@ -96,7 +96,7 @@ class HiddenFailoverIT {
                     return true;
                 };
                 assertThatThrownBy(() -> sync.cutOver(Duration.ZERO, moving, line -> {}))
-                        .hasMessageContaining("of the " + side + " leads to another primary");
+                        .hasMessageContainingAll("The " + side + " address ", "points to a different primary");
             }
         }
     }
@@ -109,7 +109,7 @@ class HiddenFailoverIT {
             target.primary().command("ACL", "SETUSER", "default", "-wait");
             assertThatThrownBy(() -> Copies.inStep(copy(source.uri(), target.uri()), BOUND)
                             .close())
-                    .hasMessageContaining("answered WAIT with");
+                    .hasMessageContaining("rejected WAIT");
         }
     }
 }

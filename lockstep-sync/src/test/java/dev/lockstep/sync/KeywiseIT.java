@@ -136,7 +136,7 @@ class KeywiseIT {
             run(target, "SET stale 1", "SET key:1 other");
             assertThat(between(source, target).preflight().findings())
                     .noneMatch(finding -> finding.weight() == Preflight.Weight.FAILS)
-                    .anyMatch(finding -> finding.message().contains("copied key by key. CLIENT TRACKING tells"));
+                    .anyMatch(finding -> finding.message().contains("copied key by key. Changed keys are detected with CLIENT TRACKING"));
             try (Sync sync = between(source, target).start()) {
                 followsEveryKindOfChange(sync, source, target);
 
@@ -192,8 +192,8 @@ class KeywiseIT {
             }
         }
         assertThat(warnings).hasSize(2);
-        assertThat(warnings.get(0)).contains("Keyspace events tell");
-        assertThat(warnings.get(1)).contains("Nothing tells", "would have to hold E and A");
+        assertThat(warnings.get(0)).contains("Changed keys are detected with keyspace events");
+        assertThat(warnings.get(1)).contains("Changed keys cannot be detected", "but must include E and A");
     }
 
     @Test
@@ -214,7 +214,7 @@ class KeywiseIT {
             try (Sync sync = settings.start()) {
                 followsEveryKindOfChange(sync, source, target);
             }
-            assertThat(warnings).singleElement().asString().contains("CLIENT TRACKING tells");
+            assertThat(warnings).singleElement().asString().contains("detected with CLIENT TRACKING");
         }
     }
 
@@ -254,7 +254,7 @@ class KeywiseIT {
                     run(source, "INCR b");
                     assertEqual(sync, source, target, 1);
                 }
-                assertThat(warnings).last().asString().contains("Nothing tells");
+                assertThat(warnings).last().asString().contains("Changed keys cannot be detected");
             }
             run(source, "DEL b", "SET d 1");
             try (Sync sync = settings.start()) {
@@ -294,7 +294,7 @@ class KeywiseIT {
                 LocalDeployment target = LocalRedis.standalone().start()) {
             run(target, "SET precious 1");
             try (Sync sync = between(source, target).start()) {
-                Copies.awaitTrouble(sync, BOUND, "the source holds no key");
+                Copies.awaitTrouble(sync, BOUND, "the source is empty");
                 assertThat(Copies.count(target, "precious")).isOne();
                 Copies.fill(source, "key:", 50, 1);
                 assertEqual(sync, source, target, 1);
@@ -343,7 +343,7 @@ class KeywiseIT {
             assertThat(settings.preflight().obstacles())
                     .anyMatch(finding -> finding.message().contains("was begun by PSYNC"));
             try (Sync sync = settings.start()) {
-                Copies.awaitTrouble(sync, BOUND, "the user may not replicate");
+                Copies.awaitTrouble(sync, BOUND, "the user has no permission to replicate");
             }
             assertThat(warnings).hasSize(1);
         }
@@ -438,7 +438,7 @@ class KeywiseIT {
                 LocalDeployment target = LocalRedis.standalone().start();
                 Sync sync = between(source, target).psyncCommand("xk7hush").start()) {
             assertThatThrownBy(() -> sync.awaitInStep(BOUND))
-                    .hasMessageContaining("Leave out --psync-command")
+                    .hasMessageContaining("Remove --psync-command")
                     .hasMessageNotContaining("xk7");
         }
     }

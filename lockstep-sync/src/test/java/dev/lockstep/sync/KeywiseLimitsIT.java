@@ -201,7 +201,7 @@ class KeywiseLimitsIT {
 
                 run(source, "SET quiet 2");
                 Awaitility.await().atMost(BOUND).until(() -> warnings.size() > 1);
-                assertThat(warnings.get(1)).contains("quiet", "did not tell of it");
+                assertThat(warnings.get(1)).contains("quiet", "without a notification");
                 Awaitility.await()
                         .atMost(BOUND)
                         .until(() -> "2".equals(target.primary().command("GET", "quiet")));

@@ -57,7 +57,7 @@ class KeywiseLoadIT {
             script(source, "for i = 1, 100000 do redis.call('SADD', 'still', 'player:' .. i) end");
             try (AutoCloseable writes = KeywiseLimitsIT.repeating(source, "ZINCRBY ranking 1 player:7", "INCR n")) {
                 assertThat(between(source, target).preflight().findings())
-                        .filteredOn(finding -> finding.message().contains("too large for how often"))
+                        .filteredOn(finding -> finding.message().contains("large and changes often"))
                         .singleElement()
                         .satisfies(finding -> assertThat(finding.message()).contains("'ranking'"))
                         .returns(Preflight.Weight.WARNING, Preflight.Finding::weight);

@@ -93,7 +93,7 @@ class LoadInputIT {
         assertRefused(
                 load(target, file("dump.rdb", snapshot.getBytes(StandardCharsets.ISO_8859_1))),
                 "The key 'm'",
-                "'AAAAAAAAA' of a module",
+                "module type 'AAAAAAAAA'",
                 "The target is unchanged");
     }
 
@@ -261,7 +261,7 @@ class LoadInputIT {
         server.command("SET", "other", "1");
         Load load = load(target, file("a.aof", commands("RPUSH list new"))).with(settings -> settings.include("list"));
 
-        assertRefused(load, "has 1 keys already", "--existing replace");
+        assertRefused(load, "already has 1 key,", "--existing replace");
         Load replacing = load.with(settings -> settings.existing(Existing.REPLACE));
         replacing.check();
         assertThat(server.command("LRANGE", "list", "0", "-1")).isEqualTo(List.of("old"));

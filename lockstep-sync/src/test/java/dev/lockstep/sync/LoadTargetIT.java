@@ -276,11 +276,11 @@ class LoadTargetIT {
         assertThat(with(Existing.WIPE, load).check().warnings())
                 .singleElement()
                 .asString()
-                .contains("also removes 2 keys");
+                .contains("also deletes target keys outside the selection (2 in total)");
         assertThat(with(Existing.REPLACE, load).check().warnings())
                 .singleElement()
                 .asString()
-                .contains("first removes", "'cart:1'");
+                .contains("first deletes", "'cart:1'");
     }
 
     @Test
@@ -361,7 +361,7 @@ class LoadTargetIT {
         Deployment any = Deployment.parse(target.uri());
 
         assertThatThrownBy(Sync.from(any).to(any).existing(Existing.KEEP)::start)
-                .hasMessageContaining("--existing keep is for");
+                .hasMessageContaining("--existing keep only applies to");
     }
 
     @Test

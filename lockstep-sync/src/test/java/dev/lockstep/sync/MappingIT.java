@@ -212,7 +212,7 @@ class MappingIT {
                 awaitEqual(source, 3, rename, target);
                 run(source, "SET f 0");
                 assertThatThrownBy(() -> sync.await(Duration.ofMillis(20), now -> {}))
-                        .hasMessageContaining("the key 'f' is in the databases 0 and 2");
+                        .hasMessageContaining("the key 'f' exists in both databases 0 and 2");
                 assertThat(contents(target, 1, key -> key).get("0 f")).contains("1");
             }
         }
@@ -228,7 +228,7 @@ class MappingIT {
                     .existing(Existing.WIPE)
                     .mapDatabase(2, 0)
                     .mapPrefix("old:", "new:");
-            String[] named = {"'twice' is in the databases 0 and 2", "'old:1' and 'new:1' would both become 'new:1'"};
+            String[] named = {"'twice' exists in both databases 0 and 2", "'old:1' and 'new:1' would both become 'new:1'"};
             assertThat(settings.preflight().obstacles().toString()).contains(named);
             assertThatThrownBy(settings::start).hasMessageContainingAll(named);
             assertThat(contents(target, 1, key -> key)).containsOnlyKeys("0 mine", "functions");

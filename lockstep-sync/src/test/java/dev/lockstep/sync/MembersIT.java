@@ -97,7 +97,7 @@ class MembersIT {
                             assertThat(obstacles(misfit)).contains(words);
                         });
                 assertThatThrownBy(Copies.slow(target, source, spool).member(new Member(0, 2))::start)
-                        .hasMessageContaining("has one shard");
+                        .hasMessageContaining("has only one shard");
                 count(source);
                 SyncIT.assertEqual(source, target);
                 all.awaitInStep();

@@ -34,7 +34,7 @@ class MemoryAndDiskIT {
     }
 
     @ParameterizedTest
-    @CsvSource({"noeviction, refuse writes", "allkeys-lru, too little to evict"})
+    @CsvSource({"noeviction, reject writes", "allkeys-lru, not find enough keys to evict"})
     void aBacklogThatWouldFillTheSourceIsRefused(String policy, String harm) throws InterruptedException {
         try (LocalDeployment source = server().config("maxmemory", "16mb")
                         .config("maxmemory-policy", policy)
@@ -81,9 +81,9 @@ class MemoryAndDiskIT {
                     });
 
             source.primary().command("CONFIG", "SET", "maxmemory-policy", "volatile-lru"); // and no key expires
-            assertThat(settings.preflight().obstacles().toString()).contains("refuse writes", "volatile-lru");
-            assertThatThrownBy(settings::start).hasMessageContaining("refuse writes");
-            assertThatThrownBy(backup::once).hasMessageContaining("refuse writes");
+            assertThat(settings.preflight().obstacles().toString()).contains("reject writes", "volatile-lru");
+            assertThatThrownBy(settings::start).hasMessageContaining("reject writes");
+            assertThatThrownBy(backup::once).hasMessageContaining("reject writes");
 
             source.primary().command("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
             Preflight preflight = settings.preflight();
@@ -121,7 +121,7 @@ class MemoryAndDiskIT {
             Copies.fill(source, "key:", 2_000, 4_000);
             try (Sync sync = Copies.inStep(Copies.slow(source, target, spool), BOUND)) {
                 evict(target.primary(), "allkeys-lru");
-                SyncProgress.Lane lane = Copies.awaitTrouble(sync, BOUND, "Set maxmemory-policy to noeviction");
+                SyncProgress.Lane lane = Copies.awaitTrouble(sync, BOUND, "Set its maxmemory-policy to noeviction");
                 assertThat(lane.problem())
                         .startsWith("error: ")
                         .contains(":" + target.primary().port());
@@ -167,7 +167,7 @@ class MemoryAndDiskIT {
             try (Sync sync = settings.start()) {
                 Copies.awaitTrouble(sync, BOUND, "cannot save a snapshot");
             }
-            assertThat(settings.preflight().findings().toString()).contains("could not save its last snapshot");
+            assertThat(settings.preflight().findings().toString()).contains("failed to save its last snapshot");
             server.command("CONFIG", "SET", "repl-diskless-sync", "yes");
             Copies.inStep(settings, BOUND).close();
             SyncIT.assertEqual(source, target);

@@ -206,7 +206,7 @@ class PreflightIT {
                         .singleElement()
                         .asString()
                         .startsWith("Another process copies to this target: process ")
-                        .endsWith("Stop that one first");
+                        .endsWith("Stop that process first");
             }
             assertThat(texts(settings.preflight(), Preflight.Weight.OK))
                     .contains("The target holds this copy already, and sync continues it");

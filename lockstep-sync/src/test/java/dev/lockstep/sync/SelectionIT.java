@@ -120,7 +120,7 @@ class SelectionIT {
                 writer.flush();
                 assertThatThrownBy(() -> sync.await(Duration.ofMillis(50), progress -> {}))
                         .isInstanceOf(SyncException.class)
-                        .hasMessageContaining("The copy stops before offset ")
+                        .hasMessageContaining("The copy stopped before offset ")
                         .hasMessageContaining("RENAME makes the key 'in:count', which is copied");
             }
         }

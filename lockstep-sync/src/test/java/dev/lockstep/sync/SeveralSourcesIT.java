@@ -339,7 +339,7 @@ class SeveralSourcesIT {
                 Awaitility.await()
                         .atMost(BOUND)
                         .untilAsserted(() -> assertThatThrownBy(() -> second.awaitInStep(Duration.ofSeconds(1)))
-                                .hasMessageContaining("function library 'common' with other code"));
+                                .hasMessageContaining("function library 'common' on the target differs"));
                 assertThat(functions(target)).contains("return 1");
                 one.primary().command("FUNCTION", "LOAD", "REPLACE", library("common", 3));
                 Awaitility.await().atMost(BOUND).until(() -> functions(target).contains("return 3"));

@@ -52,7 +52,7 @@ class SharedPauseIT {
                 assertThat(second.cutOver(HOLD, () -> false, steps::add).done()).isFalse();
                 assertThat(primary.calls("client|unpause")).isEqualTo(alone);
             }
-            assertThat(steps).noneMatch(line -> line.contains("left to run out"));
+            assertThat(steps).noneMatch(line -> line.contains("Leaving the write pause on"));
 
             // The other one pauses later, and then earlier.
             Proof overtaken = () -> !first.cutOver(HOLD, () -> true, line -> {}).done();
@@ -60,7 +60,7 @@ class SharedPauseIT {
             assertThat(second.cutOver(HOLD, () -> false, steps::add).done()).isFalse();
             assertThat(primary.calls("client|unpause")).isEqualTo(2);
             assertThat(steps)
-                    .filteredOn(line -> line.contains("left to run out"))
+                    .filteredOn(line -> line.contains("Leaving the write pause on"))
                     .hasSize(2);
             assertThat(second.cutOver(HOLD, () -> true, steps::add).done()).isTrue();
         }
@@ -82,7 +82,7 @@ class SharedPauseIT {
                                 .spool(spool),
                         BOUND)) {
             assertThatThrownBy(() -> sync.cutOver(Duration.ZERO, () -> true, line -> {}))
-                    .hasMessageContaining("takes writes although");
+                    .hasMessageContaining("accepts writes although");
         }
     }
 
@@ -113,7 +113,7 @@ class SharedPauseIT {
             Proof disturbed = () -> source.primary().command("CLIENT", "UNPAUSE") != null;
             assertThatThrownBy(() -> sync.cutOver(HOLD, disturbed, line -> {}))
                     .isInstanceOf(SyncException.class)
-                    .hasMessageContaining("another client has ended the pause");
+                    .hasMessageContaining("another client ended the write pause");
         }
     }
 }

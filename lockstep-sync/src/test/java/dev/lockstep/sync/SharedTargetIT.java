@@ -238,7 +238,7 @@ class SharedTargetIT {
                         .existing(Existing.FAIL)
                         .start()
                         .close())
-                .hasMessageContaining("keys already");
+                .hasMessageContaining("The target already has");
         assertThat(Copies.count(target, MetadataKeys.PREFIX)).isZero();
     }
 
@@ -264,7 +264,7 @@ class SharedTargetIT {
                             progress -> assertThat(Copies.count(target, "a:")).isZero());
                     return true;
                 }))
-                .hasMessageContaining("function library 'common' with other code");
+                .hasMessageContaining("function library 'common' on the target differs");
         assertThat(target.primary().command("FCALL", "f", "0")).hasToString("2");
     }
 }

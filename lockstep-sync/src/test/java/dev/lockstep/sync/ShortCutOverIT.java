@@ -36,7 +36,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ShortCutOverIT {
 
     private static final Duration HOLD = Duration.ofSeconds(30);
-    private static final String COMPARING = "Comparing while writes go on";
+    private static final String COMPARING = "Comparing source and target while writes continue";
     private static final String PAUSING = "Pausing writes";
 
     @TempDir
@@ -202,7 +202,7 @@ class ShortCutOverIT {
                 Sync sync = Copies.slow(source, target, spool).start()) {
             assertThatThrownBy(() -> cutOver(sync, source, target, COMPARING, () -> swap(source, target)))
                     .isInstanceOf(SyncException.class)
-                    .hasMessageContainingAll("began 3 times", "No write was paused", "--compare-paused");
+                    .hasMessageContainingAll("was started 3 times", "Writes were not paused", "--compare-paused");
             assertNeverPaused(source);
         }
     }
@@ -230,7 +230,7 @@ class ShortCutOverIT {
                                 PAUSING,
                                 () -> target.primary().command(command.split(" ", -1))))
                         .isInstanceOf(SyncException.class)
-                        .hasMessageContaining("The source takes writes again");
+                        .hasMessageContaining("The source accepts writes again");
                 Releases.endPauseOfRedis6(source);
                 assertThat(source.primary().command("SET", "after", "1")).isEqualTo("OK");
             }
@@ -251,7 +251,7 @@ class ShortCutOverIT {
                     Deployment.parse(target.uri() + Copies.SLOW));
             assertThatThrownBy(() -> sync.cutOver(HOLD, verify.liveProof(results::add), reported::add))
                     .isInstanceOf(SyncException.class)
-                    .hasMessageContainingAll("Keys change faster", "No write was paused", "--compare-paused");
+                    .hasMessageContainingAll("Keys change faster", "Writes were not paused", "--compare-paused");
             assertNeverPaused(source);
             assertThat(reported).contains("Comparing the keys that have changed: 1 of 1 left in this round ...");
         }
@@ -334,9 +334,9 @@ class ShortCutOverIT {
             try (Sync sync =
                     Copies.slow(source, target, spool).writesStopped(true).start()) {
                 Runnable write = () -> source.primary().command("SET", "late", "1");
-                assertThatThrownBy(() -> cutOver(sync, source, target, "The target holds all", write))
+                assertThatThrownBy(() -> cutOver(sync, source, target, "The target has all acknowledged", write))
                         .isInstanceOf(SyncException.class)
-                        .hasMessageContaining("A client has written to");
+                        .hasMessageContaining("A client wrote to source node");
                 CutOver end = cutOver(sync, source, target, PAUSING, write);
                 assertThat(end.done()).isTrue();
                 assertThat(end.held()).isZero();

@@ -90,7 +90,7 @@ class SpoolFaultsIT {
         try (Sync sync = start(1 << 20)) {
             assertThatThrownBy(() -> sync.awaitInStep(BOUND))
                     .isInstanceOf(SyncException.class)
-                    .hasMessageMatching("(?s).*The full copy from 127.0.0.1:\\d+ was given up: .*spool.*");
+                    .hasMessageMatching("(?s).*The full copy from 127.0.0.1:\\d+ was aborted: .*spool.*");
         }
     }
 
@@ -103,7 +103,7 @@ class SpoolFaultsIT {
             fill(10_000, "a");
             awaitTrouble(
                     sync,
-                    "Nothing is received from 127.0.0.1:" + source.primary().port() + ": ");
+                    "Replication from 127.0.0.1:" + source.primary().port() + " is paused: ");
             server.resume();
             Copies.awaitInStep(sync, BOUND);
             SyncIT.assertEqual(source, target);
@@ -127,7 +127,7 @@ class SpoolFaultsIT {
             awaitLine(reported, "LIVE");
             limitFiles(copying, "1");
             fill(1_000, "a");
-            awaitLine(reported, "the spool cannot be written");
+            awaitLine(reported, "cannot write to the spool");
             limitFiles(copying, "unlimited");
             SyncIT.assertEqual(source, target);
             assertThat(copying.isAlive()).isTrue();
@@ -207,7 +207,7 @@ class SpoolFaultsIT {
         try (Sync sync = start(8 << 20)) {
             assertThatThrownBy(() -> sync.awaitInStep(BOUND))
                     .isInstanceOf(SyncException.class)
-                    .hasMessageContaining("remove its folder, and start again");
+                    .hasMessageContaining("delete the directory, and restart");
         }
         Spool.remove(folder.resolve("spool"));
         try (Sync sync = start(8 << 20)) {

@@ -62,7 +62,7 @@ class StandbyIT {
             source.primary().restartEmpty();
             Preflight preflight = settings.preflight();
             assertThat(preflight.obstacles()).isEmpty();
-            assertThat(preflight.findings().toString()).contains("has a new history", "--accept-loss");
+            assertThat(preflight.findings().toString()).contains("has a new replication ID", "--accept-loss");
         }
     }
 
@@ -126,7 +126,7 @@ class StandbyIT {
             assertThat(Copies.count(target, "order:")).isEqualTo(refused ? 99 : 50);
             if (!refused) {
                 assertThat(log.list)
-                        .anyMatch(event -> event.getFormattedMessage().contains("lacks 50 of the 100 keys"));
+                        .anyMatch(event -> event.getFormattedMessage().contains("is missing 50 of the 100 keys"));
             }
         }
     }

@@ -150,7 +150,7 @@ class StartChecksIT {
             assertThatThrownBy(() -> settings.way(Way.PSYNC).start())
                     .hasMessageContainingAll("Command disallowed", "--way psync");
             assertThatThrownBy(Backup.of(Deployment.parse(Copies.slow(uri(service))), spool.resolve("backup"))::once)
-                    .hasMessageContainingAll("A backup needs PSYNC", "Command disallowed");
+                    .hasMessageContainingAll("A backup requires PSYNC", "Command disallowed");
             Copies.inStep(settings, BOUND).close();
             assertThat(Copies.count(target, "key:")).isEqualTo(10);
         }
@@ -164,7 +164,7 @@ class StartChecksIT {
                         .closeAt("REPLCONF", "CLIENT TRACKING")
                         .start(source.primary())) {
             assertThat(between(proxy.uri(), target.uri()).preflight().toString())
-                    .contains("closes the connection when it gets REPLCONF", "Keyspace events tell");
+                    .contains("closes the connection when it receives REPLCONF", "Changed keys are detected with keyspace events");
         }
     }
 
@@ -304,7 +304,7 @@ class StartChecksIT {
                             .copyName("a")))
                     .singleElement()
                     .asString()
-                    .contains("library 'shop' with other code");
+                    .contains("library 'shop' on the target differs");
         }
     }
 }

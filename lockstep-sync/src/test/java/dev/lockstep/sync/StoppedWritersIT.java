@@ -35,7 +35,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class StoppedWritersIT {
 
     private static final String ASKED = "Stop the writers";
-    private static final String COMPARING_THE_REST = "The target holds all";
+    private static final String COMPARING_THE_REST = "The target has all acknowledged";
     private static final int KEYS = 5_000;
 
     @TempDir
@@ -152,12 +152,12 @@ class StoppedWritersIT {
             assertThat(keysRead() - readBefore.get()).isLessThan(KEYS / 2);
         }
         assertThat(reported)
-                .containsOnlyOnce(ASKED, "Comparing while writes go on ...")
+                .containsOnlyOnce(ASKED, "Comparing source and target while writes continue ...")
                 .anyMatch(line -> line.contains("(name shop, user default, last command "))
                 .anyMatch(line -> line.startsWith("A client has written to"))
                 .last()
                 .asString()
-                .startsWith("Nobody has written to the source for");
+                .startsWith("No writes on the source for");
         for (String key : List.of("key:7", "key:4000")) {
             assertThat(target.primary().command("GET", key)).isEqualTo(server.command("GET", key));
         }

@@ -99,7 +99,7 @@ class TargetIdentityIT {
                             target.sentinels().get(0).port());
 
             assertThatThrownBy(copyTo(uri).pinTarget(true)::start)
-                    .hasMessageContaining("expected one deployment to pin");
+                    .hasMessageContaining("--pin-target requires a single deployment");
             assertThat(other.primary().command("DBSIZE")).isEqualTo(10L);
         }
     }
@@ -115,7 +115,7 @@ class TargetIdentityIT {
             Awaitility.await()
                     .atMost(BOUND)
                     .untilAsserted(() -> assertThatThrownBy(() -> sync.awaitInStep(Duration.ZERO))
-                            .hasMessageContaining("does not know of this copy, and holds other data"));
+                            .hasMessageContaining("has no record of this copy, and holds other data"));
         }
         assertThat(Copies.count(other, THEIR_KEYS)).isEqualTo(10);
         assertThat(Copies.count(other, "later:")).isZero();
@@ -142,7 +142,7 @@ class TargetIdentityIT {
             assertThat(other.primary().command("DBSIZE")).isEqualTo(10L);
 
             Files.writeString(pinFile(), "");
-            assertThatThrownBy(pinned::start).isInstanceOf(SyncException.class).hasMessageContaining("cannot be read");
+            assertThatThrownBy(pinned::start).isInstanceOf(SyncException.class).hasMessageContaining("Cannot read the file");
 
             Files.delete(pinFile());
             Copies.inStep(pinned, BOUND).close();

@@ -111,7 +111,7 @@ class UnfitReplicaIT {
                 await().atMost(BOUND).until(() -> sync.progress().lanes().get(0).lagBytes() > 10_000);
                 primary.kill();
 
-                Copies.awaitTrouble(sync, BOUND, "neither the primary nor a replica");
+                Copies.awaitTrouble(sync, BOUND, "neither the primary nor an in-sync replica");
                 assertThat(Copies.count(target, "order:")).isEqualTo(100);
             }
         }
@@ -128,9 +128,9 @@ class UnfitReplicaIT {
                 former.kill();
                 replica.command("REPLICAOF", "NO", "ONE");
                 replica.command("SET", "later", "1");
-                await().atMost(BOUND).until(() -> log.hasLineWith(":" + replica.port() + " has taken over"));
+                await().atMost(BOUND).until(() -> log.hasLineWith(":" + replica.port() + " was promoted in place of"));
                 former.restartEmpty();
-                await().atMost(BOUND).until(() -> log.hasLineWith(":" + former.port() + " answers as a primary again"));
+                await().atMost(BOUND).until(() -> log.hasLineWith(":" + former.port() + " is responding as a primary again"));
 
                 Copies.awaitInStep(sync, BOUND);
                 assertThat(target.primary().command("GET", "later")).isEqualTo("1");
@@ -146,7 +146,7 @@ class UnfitReplicaIT {
             LocalServer former = source.primary();
             try (Sync sync = Copies.inStep(Copies.slow(source, target, spool), BOUND)) {
                 former.pause();
-                Copies.awaitTrouble(sync, BOUND, "the source has no primary that answers");
+                Copies.awaitTrouble(sync, BOUND, "the source has no reachable primary");
                 replica.command("REPLICAOF", "NO", "ONE");
                 replica.command("SET", "detached", "1");
                 await().atMost(BOUND).until(() -> target.primary().command("GET", "detached") != null);

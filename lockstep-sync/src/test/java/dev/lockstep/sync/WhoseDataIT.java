@@ -69,8 +69,8 @@ class WhoseDataIT {
             copy(settings(one, target));
             assertThatThrownBy(() -> copy(settings(other, target).existing(Existing.FAIL)))
                     .isInstanceOf(SyncException.class)
-                    .hasMessageContaining("2 keys already")
-                    .hasMessageContaining("a copy from another source has brought them");
+                    .hasMessageContaining("already has 2 keys")
+                    .hasMessageContaining("copied from another source");
             copy(settings(one, target).existing(Existing.FAIL));
             assertThat(get(target, "b")).as("the first copy goes on").isEqualTo("1");
             assertThat(reported).isEmpty();
@@ -89,7 +89,7 @@ class WhoseDataIT {
             try (Sync sync = settings(source, target).start()) {
                 awaitTold("empty");
                 assertThat(sync.awaitInStep(Duration.ofMillis(500))).isFalse();
-                Copies.awaitTrouble(sync, BOUND, "the source holds no key");
+                Copies.awaitTrouble(sync, BOUND, "the source is empty");
                 assertThat(get(target, "precious")).isEqualTo("1");
                 source.primary().command("SET", "first", "1");
                 Copies.awaitInStep(sync, BOUND);

@@ -276,8 +276,8 @@ class BackupCampaignIT {
             Run run = restore(target, "--until", Long.toString(second));
             if (run.code() != 0) {
                 assertThat(run.err())
-                        .containsAnyOf("in a gap", "came too late")
-                        .contains("the nearest before it", "the nearest after it");
+                        .containsAnyOf("in a gap", "recorded too late")
+                        .contains("the nearest earlier one", "the nearest later one");
                 if (run.err().contains("in a gap")) {
                     inGaps++;
                 } else {

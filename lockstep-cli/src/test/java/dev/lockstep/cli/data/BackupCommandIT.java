@@ -156,7 +156,7 @@ class BackupCommandIT {
             Run salvaged = Run.of(
                     "restore", folder, "--until", inGap, "--salvage", "--existing=wipe", "--to", target.uri() + SLOW);
             assertThat(salvaged.code()).as(salvaged.err()).isEqualTo(3);
-            assertThat(salvaged.out()).contains("Left out: What was written to shard-0 after", "This is no moment");
+            assertThat(salvaged.out()).contains("Left out: Writes to shard-0 after", "This is no moment");
             assertThat(target.primary().command("GET", "key")).isEqualTo("value");
         }
     }
@@ -198,7 +198,7 @@ class BackupCommandIT {
 
             awaitMoment(folder);
 
-            assertThat(backup.err()).contains("does not fit into the heap");
+            assertThat(backup.err()).contains("does not fit in the heap");
             assertThat(backup.end("TERM")).isZero();
         }
     }

@@ -56,7 +56,7 @@ class LoadCommandIT {
         "sync --from dump.rdb, write file: before",
         "sync --from file:, a path is empty",
         "sync --from file:a --cut-over, --cut-over has no meaning for files",
-        "sync --from file:a --copy-name a, need no --copy-name",
+        "sync --from file:a --copy-name a, --copy-name is not supported",
         "sync --from redis://127.0.0.1:1 --salvage, --salvage has no meaning",
         "verify --from file:a, expected a deployment"
     })

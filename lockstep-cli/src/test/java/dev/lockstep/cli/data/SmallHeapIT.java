@@ -156,7 +156,7 @@ class SmallHeapIT {
                 soon.untilAsserted(() -> assertThat(target.primary().command("EVAL", sum, "0"))
                         .as(sync.err())
                         .isEqualTo(8_000L));
-                assertThat(sync.err()).contains("than the heap can track");
+                assertThat(sync.err()).contains("than can be tracked in the heap");
                 assertThat(primary.calls("dump")).isGreaterThanOrEqualTo(4_000);
             }
         }

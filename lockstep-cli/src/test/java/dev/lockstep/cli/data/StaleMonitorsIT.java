@@ -75,8 +75,8 @@ class StaleMonitorsIT {
                 former.kill();
                 promoted.command("REPLICAOF", "NO", "ONE");
                 eventually()
-                        .until(() -> sync.err().contains("has taken over")
-                                && backup.err().contains("has taken over"));
+                        .until(() -> sync.err().contains("was promoted in place of")
+                                && backup.err().contains("was promoted in place of"));
                 former.restart();
                 eventually().untilAsserted(() -> {
                     former.command("INCR", "visits");

@@ -304,7 +304,7 @@ class SyncCommandIT {
             assertThat(done.code()).as(done.err()).isZero();
             assertThat(done.out())
                     .contains(
-                            "\nPausing writes at all primaries of the source ...\n",
+                            "\nPausing writes on all source primaries ...\n",
                             "\nEQUAL: ",
                             "Point the application to redis://127.0.0.1:"
                                     + other.primary().port())

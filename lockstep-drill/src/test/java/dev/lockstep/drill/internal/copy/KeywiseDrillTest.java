@@ -72,9 +72,9 @@ class KeywiseDrillTest {
     @Test
     void aCopierMustSayThatItGoesTheWayThatWasAskedFor() {
         SourceWithoutPsync refusal = new SourceWithoutPsync(Changes.TRACKING, true, true);
-        String tracking = "CLIENT TRACKING tells which keys change";
+        String tracking = "Changed keys are detected with CLIENT TRACKING";
         assertThat(refusal.checkChangeDetection(List.of(tracking)).found()).isZero();
-        assertThat(refusal.checkChangeDetection(List.of(tracking, "Nothing tells which keys change"))
+        assertThat(refusal.checkChangeDetection(List.of(tracking, "Changed keys cannot be detected"))
                         .found())
                 .isOne();
         assertThat(refusal.checkChangeDetection(List.of()).found()).isOne();

@@ -21,6 +21,7 @@ import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.sink.ExpiryGrace;
 import dev.lockstep.sync.internal.spool.ArrivalTimes;
+import dev.lockstep.topology.Message;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -176,7 +177,8 @@ public final class ApplyPlanner {
                 }
                 if (renamesFromMetadataKey(unit.command(i)) || computesFromMetadataKeys(unit.command(i))) {
                     recopyKeysOrStop(
-                            unit.command(i), unit.command(i).name() + " takes its value from a key that is not copied");
+                            unit.command(i), unit.command(i).name()
+                                    + " reads from a key that is excluded from the copy");
                     continue;
                 }
                 CommandFilter.Result filtered = CommandFilter.filter(unit.command(i), database, selection);
@@ -297,7 +299,7 @@ public final class ApplyPlanner {
 
         @Override
         public void visit(CommandEffect.SlotEvent event) {
-            throw new SlotsMovedException("the source moves whole slots at once (offset " + unit.endOffset() + ")");
+            throw new SlotsMovedException(Message.of("sync.slots.atomic-migration", unit.endOffset()));
         }
 
         @Override
@@ -307,7 +309,7 @@ public final class ApplyPlanner {
 
         @Override
         public void visit(CommandEffect.Refused refused) {
-            throw streamStopped(refused.reason(), refused.resumable() ? ". The copy then continues from here" : "");
+            throw streamStopped(refused.reason(), refused.resumable() ? ". The copy then resumes from this offset" : "");
         }
 
         private void recopyKeysOrStop(RespCommand command, String reason)
@@ -336,7 +338,8 @@ public final class ApplyPlanner {
 
         private OperatorNeededException streamStopped(String reason, String suffix) {
             return new StreamStopsException(
-                    "The copy stops before offset " + unit.endOffset() + " of the source's stream: " + reason + suffix,
+                    "The copy stopped before offset " + unit.endOffset() + " of the source's replication stream: "
+                            + reason + suffix,
                     unit.endOffset(),
                     reason);
         }
@@ -388,7 +391,7 @@ public final class ApplyPlanner {
             return adapter.convertPayload(payload);
         } catch (OperatorNeededException e) {
             throw new OperatorNeededException(
-                    "The copy stops before a RESTORE of " + description + ": " + e.getMessage(), e);
+                    "The copy stopped before a RESTORE of " + description + ": " + e.getMessage(), e);
         }
     }
 

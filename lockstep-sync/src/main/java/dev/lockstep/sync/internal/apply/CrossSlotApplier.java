@@ -139,7 +139,7 @@ public final class CrossSlotApplier {
      */
     private static void requireNotApplied(PartCommitter committer, int slot) {
         if (committer.isApplied(slot)) {
-            throw new KeyDiffersException("a failover of the target took back what had come from another slot");
+            throw new KeyDiffersException("a failover of the target rolled back a cross-slot write");
         }
     }
 
@@ -157,7 +157,7 @@ public final class CrossSlotApplier {
             long expireAtMillis = pendingExpiry.awaitMillis();
             node.resetDatabase(database);
             if (value == null) {
-                throw new KeyDiffersException("the key that is renamed or copied is not there");
+                throw new KeyDiffersException("the key to rename or copy does not exist");
             }
             int otherDatabase = relocation.keepsSource()
                     ? EffectDecision.destinationDatabaseOf(
@@ -197,7 +197,7 @@ public final class CrossSlotApplier {
                 element = node.requireSuccess(reply, transfer.peekCommand()).bytes();
             }
             if (element == null) {
-                throw new KeyDiffersException("there is nothing to be moved from one list to another");
+                throw new KeyDiffersException("the list to move an element from is empty");
             }
             committer.commit(transfer.toSlot(), List.of(command(database, transfer.addCommand(element))));
         }

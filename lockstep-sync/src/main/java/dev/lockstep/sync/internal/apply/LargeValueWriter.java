@@ -66,7 +66,7 @@ public final class LargeValueWriter {
     private static final byte[] MARKER = ascii("lockstep:incomplete:6f1d0c52b7e94a38");
 
     private static final String BACKLOG_OBSTACLE =
-            "it may lack the memory for the pieces in its replication backlog. Raise its maxmemory";
+            "it may not have enough memory for the chunks in its replication backlog. Raise its" + " maxmemory";
 
     private final SlotRouting routing;
     private final KeySelection selection;
@@ -245,7 +245,8 @@ public final class LargeValueWriter {
     private @Nullable String findObstacle(TargetNode primary, Write write)
             throws IOException, RetryLaterException, InterruptedException {
         if (!optionalCommands.canRename()) {
-            return "it refuses one of MULTI, EXEC, UNLINK, RENAME, HDEL and PEXPIREAT. Permit these";
+            return "the target rejects one of MULTI, EXEC, UNLINK, RENAME, HDEL and PEXPIREAT. Grant"
+                    + " permission for these commands";
         }
         if (admission != null && !admission.allowsPieces()) {
             return BACKLOG_OBSTACLE;
@@ -272,11 +273,12 @@ public final class LargeValueWriter {
                 node.callInDatabase(write.key().database(), List.of(exists), error -> !error.isTransient());
         return replies.get(0).number(0) == 0
                 ? null
-                : primary.address() + " may lack the memory for both the old and the new value. Raise its maxmemory";
+                : primary.address()
+                        + " may not have enough memory for both the old and the new value. Raise its maxmemory";
     }
 
     private void warnOfBlocking(String reason) {
-        warnings.accept("A large collection goes in one RESTORE, which blocks the target: " + reason);
+        warnings.accept("A large collection is written with a single RESTORE, which blocks the target: " + reason);
     }
 
     private boolean tryBuild(TempKey tempKey, Write write, ValueProgress progress)
@@ -305,7 +307,8 @@ public final class LargeValueWriter {
             if (!write.mayWriteWhole()) {
                 throw e;
             }
-            warnOfBlocking(primary.address() + " lacks the memory for the pieces. Raise its maxmemory");
+            warnOfBlocking(primary.address()
+                    + " does not have enough memory to write the value in chunks. Raise its maxmemory");
             return false;
         }
         node.resetDatabase(tempKey.database());
@@ -389,7 +392,8 @@ public final class LargeValueWriter {
 
     private static OperatorNeededException valueLost(TargetNode primary) {
         return new OperatorNeededException(
-                primary.address() + " has evicted or deleted the value while it was built. Check its maxmemory");
+                primary.address()
+                        + " evicted or deleted the value while it was being written in chunks. Check its maxmemory");
     }
 
     private static String lengthCommand(ConvertedValue value) {

@@ -69,10 +69,10 @@ public final class ModuleTypeProbe {
 
     static String unsupportedTypeMessage(String type) {
         return type.equals("vectorset")
-                ? "The value is a vector set, and the target lacks that type or reads only an older form of it. Leave the key"
-                        + " out with --exclude, or choose another target."
-                : "The value has the type '" + type
-                        + "' of a module, which the target does not read. Load that module at the"
-                        + " target, in the source's version, or leave the key out with --exclude.";
+                ? "The value is a vector set, and the target does not support that type, or only an"
+                        + " older encoding of it. Skip the key with --exclude, or choose another target."
+                : "The value has the module type '" + type
+                        + "', which the target does not support. Load the same version of that module on the"
+                        + " target, or skip the key with --exclude.";
     }
 }

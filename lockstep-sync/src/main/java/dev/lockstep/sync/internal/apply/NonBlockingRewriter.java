@@ -132,7 +132,7 @@ public final class NonBlockingRewriter {
                 buildAndCommit(restores, bySlot, sink);
             }
         } catch (IOException e) {
-            throw new UncheckedIOException("A payload in memory could not be read", e);
+            throw new UncheckedIOException("Cannot read an in-memory DUMP payload", e);
         }
     }
 

@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.rdb.RdbString;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.sink.LargeKeyFailures;
 import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.ErrorCode;
 import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
@@ -232,7 +233,7 @@ final class SnapshotBatch implements Consumer<Reply> {
     }
 
     private ByteBuf buffer() {
-        return Objects.requireNonNull(buffer, "This batch has been handed over");
+        return Objects.requireNonNull(buffer, "This batch has already been sent");
     }
 
     /** Releases the unsent bytes. Nothing may be written afterwards. */
@@ -255,7 +256,7 @@ final class SnapshotBatch implements Consumer<Reply> {
                 errorHandler.accept(failure);
             } else {
                 node.fail(new TargetNode.WriteFailure(
-                        node.link().node() + " answered: " + failure.text(), failure, positions[replyCount]));
+                        Message.of("sync.server.error", node.link().node(), failure.text()), failure, positions[replyCount]));
             }
         }
         if (++replyCount == commandCount) {

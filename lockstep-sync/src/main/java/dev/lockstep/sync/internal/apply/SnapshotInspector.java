@@ -147,7 +147,8 @@ public final class SnapshotInspector {
         while (cursor.next() != RdbSplitter.Item.END) {
             String module = cursor.value().moduleType();
             if (module != null) {
-                warnings.accept("The files have values of the type '" + module + "', so a target needs that module");
+                warnings.accept("The files contain values of the module type '" + module
+                        + "', so the target must have that module loaded");
             } else if (FieldGrace.appliesTo(cursor.value().type())) {
                 // A load postpones the expiry times of hash fields until it has finished. Called only to throw if that
                 // fails for this value.
@@ -168,7 +169,7 @@ public final class SnapshotInspector {
             throw errorForKey(
                     cursor.db(),
                     copyBytes(cursor.key()),
-                    new OperatorNeededException("its value is damaged: " + e.getMessage(), e));
+                    new OperatorNeededException("its value is corrupt: " + e.getMessage(), e));
         }
     }
 
@@ -207,7 +208,7 @@ public final class SnapshotInspector {
                         : message + ". " + ModuleTypeProbe.unsupportedTypeMessage(type);
             }
         }
-        return "what stands at byte " + position + ": " + error;
+        return "the entry at byte " + position + ": " + error;
     }
 
     static String displayName(RdbString key) {

@@ -12,6 +12,7 @@ import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.LargeKeyFailures;
 import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -137,7 +138,7 @@ public final class ValueWriter {
         try {
             return largeValues.put(write, progress);
         } catch (IOException e) {
-            throw new UncheckedIOException("A payload in memory could not be read", e);
+            throw new UncheckedIOException("Cannot read an in-memory DUMP payload", e);
         }
     }
 
@@ -189,9 +190,8 @@ public final class ValueWriter {
         // The RESTORE is the last command of its transaction.
         if ((reply instanceof Reply.Many ? reply.element(1) : reply) instanceof Reply.Failure failure) {
             throw failure.toRetryOrThrow(
-                    write.primary().address() + " of the target refused the " + write.key() + ": " + failure.text()
-                            + LargeValueWriter.errorHint(failure.text()),
-                    ". Remove the cause, or leave the key out with --exclude");
+                    Message.of("sync.target.key-rejected", write.primary().address(), write.key(), failure.text(), LargeValueWriter.errorHint(failure.text())),
+                    ". Fix the cause, or skip the key with --exclude");
         }
     }
 

@@ -36,7 +36,7 @@ public final class AofFolderWriter {
         Path tempFolder = destination.resolve(".unfinished");
         try {
             if (!PrivateFiles.listRootFolder(destination).isEmpty()) {
-                throw new OperatorNeededException(destination + " has files; expected a new or an empty folder");
+                throw new OperatorNeededException(destination + " is not empty; expected a new or empty directory");
             }
             PrivateFiles.createRootFolder(destination);
             PrivateFiles.createSubfolder(tempFolder);
@@ -63,7 +63,7 @@ public final class AofFolderWriter {
             throw new InterruptedException();
         }
         return new OperatorNeededException(
-                destination + " cannot be written: " + cause + ". Choose another folder", cause);
+                "Cannot write to " + destination + ": " + cause + ". Choose another directory", cause);
     }
 
     /** Several threads may write different shards. */

@@ -77,7 +77,7 @@ public final class BackupArchive implements AutoCloseable {
                 existing == null ? Map.of() : existing.header().requiredFiles(),
                 null);
         if (existing != null && existing.header().damage() != null) {
-            warnings.accept(existing.header().damage() + ". It is written anew");
+            warnings.accept(existing.header().damage() + ". Recreating the file");
         }
         if (existing == null || !header.equals(existing.header())) { // no needless write, since the disk may be full
             header.write(folder);
@@ -103,13 +103,14 @@ public final class BackupArchive implements AutoCloseable {
         } else if (PrivateFiles.listRootFolder(path).stream()
                 .anyMatch(
                         file -> !file.getFileName().toString().matches("\\.lock|lost\\+found|lockstep-backup\\.tmp"))) {
-            throw new OperatorNeededException(path + " has files, and is no backup; expected a new or an empty folder");
+            throw new OperatorNeededException(path
+                    + " is not empty and is not a backup; expected a new or empty directory");
         }
         Path folder = PrivateFiles.createRootFolder(path).toRealPath();
         FolderLock lock = PrivateFiles.lock(
                 folder.resolve(LOCK_FILE),
-                pid -> "Another backup writes to " + folder + ", in process " + pid
-                        + ". Stop it, or choose another folder");
+                pid -> "Another backup (process " + pid + ") is writing to " + folder
+                        + ". Stop it, or choose another directory");
         try {
             return new BackupArchive(folder, lock, source, retention, now, warnings);
         } catch (IOException | RuntimeException e) {
@@ -132,9 +133,10 @@ public final class BackupArchive implements AutoCloseable {
             throw new OperatorNeededException(
                     header.damage() != null
                             ? header.damage()
-                                    + ". Take that file from another copy of the backup, or choose another folder"
-                            : folder + " is a backup of " + header.deployment() + ", and " + source.deployment
-                                    + " has none of its servers. Choose another folder");
+                                    + ". Restore that file from another copy of the backup, or choose another directory"
+                            : folder + " is a backup of " + header.deployment()
+                                    + ", which has no server in common with " + source.deployment
+                                    + ". Choose another directory");
         }
     }
 
@@ -154,8 +156,8 @@ public final class BackupArchive implements AutoCloseable {
         if (days <= DEFAULT_RETENTION.toDays()) {
             return DEFAULT_RETENTION;
         }
-        warnings.accept("The folder has moments of " + days + " days, and does not know its --keep. It keeps "
-                + (days + 1) + "d from now on, until you give another --keep");
+        warnings.accept("The backup directory has no recorded --keep setting, and its restore points span " + days
+                + "d. Using --keep " + (days + 1) + "d until you set another value");
         return Duration.ofDays(days + 1);
     }
 
@@ -196,7 +198,8 @@ public final class BackupArchive implements AutoCloseable {
             PrivateFiles.deleteRecursively(folder.resolve(SPOOL_FOLDER));
         } catch (AccessDeniedException e) {
             warnings.accept(
-                    "A backup of another user has left " + e.getFile() + ". Nothing needs it; delete it as that user");
+                    "A backup run by another user has left " + e.getFile()
+                            + " behind. It is not needed; delete it as that user");
         }
     }
 

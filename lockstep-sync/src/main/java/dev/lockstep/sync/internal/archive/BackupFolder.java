@@ -4,6 +4,7 @@ import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.BackupState.Gap;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.file.ServerFiles;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;
@@ -18,6 +19,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -117,8 +119,7 @@ public final class BackupFolder {
 
     private static BackupFolder open(Path folder, Map<Path, MomentFile> cachedMomentFiles, Set<Path> damagedFiles) {
         if (isKnownNotBackup(folder)) {
-            throw new OperatorNeededException(folder + " is no backup: it has no file " + BackupHeader.FILE_NAME
-                    + ". Name the folder that lockstep backup got as --dir");
+            throw new OperatorNeededException(Message.of("sync.backup.not-a-backup", folder, BackupHeader.FILE_NAME));
         }
         try {
             return new BackupFolder(folder, cachedMomentFiles, damagedFiles);
@@ -129,7 +130,7 @@ public final class BackupFolder {
 
     static OperatorNeededException unreadable(Path folder, IOException e) {
         return new OperatorNeededException(
-                "The backup in " + folder + " cannot be read: " + e + ". Only the user who made it may read it", e);
+                Message.of("sync.backup.unreadable", folder, e), e);
     }
 
     public BackupState state() {
@@ -143,7 +144,8 @@ public final class BackupFolder {
                         .toList(),
                 gaps(),
                 totalBytes(),
-                damage());
+                damage(),
+                damageMessages());
     }
 
     /** How long moments are kept; empty if the folder does not record it. */
@@ -311,14 +313,19 @@ public final class BackupFolder {
 
     /** A message for each file that is missing, has the wrong size or cannot be parsed. */
     public List<String> damage() {
-        return Stream.of(
-                        Stream.ofNullable(metadata.header.damage()),
+        return damageMessages().stream().map(Message::toString).toList();
+    }
+
+    private List<Message> damageMessages() {
+        Map<String, Message> byText = new LinkedHashMap<>();
+        Stream.of(
+                        Stream.ofNullable(metadata.header.damage()).map(Message::verbatim),
                         metadata.damage.stream().map(BackupMetadataReader.DamagedPath::message),
                         metadata.runs.stream().flatMap(run -> Stream.ofNullable(run.damage())),
-                        timeline.damage().stream())
-                .flatMap(texts -> texts)
-                .distinct()
-                .toList();
+                        timeline.damage().stream().map(Message::verbatim))
+                .flatMap(messages -> messages)
+                .forEach(message -> byText.putIfAbsent(message.toString(), message));
+        return List.copyOf(byText.values());
     }
 
     /** Whether a run is gone or has lost a file, so that appending to it makes no moment restorable. */

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.topology.Message;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -44,9 +45,7 @@ record BackupHeader(
             }
             int format = Integer.parseInt(lines.get(0).substring(FILE_NAME.length() + 1));
             if (format > FORMAT_VERSION) {
-                throw new OperatorNeededException("The backup in " + folder + " has format " + format
-                        + ", and this release of Lockstep reads format " + FORMAT_VERSION
-                        + ". Use the release that wrote it, or a later one");
+                throw new OperatorNeededException(Message.of("sync.backup.newer-format", folder, format, FORMAT_VERSION));
             }
             return parse(format == 1 ? lines : ChecksummedText.verifyLines(lines));
         } catch (NoSuchFileException e) {
@@ -63,7 +62,7 @@ record BackupHeader(
                 // has PATH SIZE FIRST_MILLIS LAST_MILLIS
                 String[] fields = ChecksummedText.splitFields(line, 5);
                 if (!fields[1].matches("\\w[\\w.@-]{0,127}(/\\w[\\w.@-]{0,127}){1,2}")) {
-                    throw new IllegalArgumentException("a line names no file of a backup");
+                    throw new IllegalArgumentException("an entry does not refer to a backup file");
                 }
                 requiredFiles.put(
                         fields[1],

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.archive;
 
+import dev.lockstep.topology.Message;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -29,7 +30,7 @@ final class BackupMetadataReader {
      * @param path the file, or the folder of its run
      * @param message a sentence that names the file
      */
-    record DamagedPath(Path path, String message) {}
+    record DamagedPath(Path path, Message message) {}
 
     final BackupHeader header;
     final List<BackupRun> runs = new ArrayList<>();
@@ -89,7 +90,7 @@ final class BackupMetadataReader {
         if (periodicMomentFiles.isEmpty() && !namedMomentFiles.isEmpty()) {
             damage.add(new DamagedPath(
                     folder.resolve(MomentFile.PERIODIC_FOLDER),
-                    "The moments in " + folder.resolve(MomentFile.PERIODIC_FOLDER) + " are missing"));
+                    Message.of("sync.backup.restore-points-missing", folder.resolve(MomentFile.PERIODIC_FOLDER))));
         }
         checkRequiredFiles();
         dropPartialCopies();
@@ -124,12 +125,12 @@ final class BackupMetadataReader {
             }
             if (file != null) {
                 result.add(file);
-                Optional.ofNullable(file.damage()).ifPresent(message -> damage.add(new DamagedPath(path, message)));
+                Optional.ofNullable(file.damage()).ifPresent(message -> damage.add(new DamagedPath(path, Message.verbatim(message))));
             }
         } catch (NoSuchFileException e) {
             // a running backup has just deleted it
         } catch (IllegalArgumentException e) {
-            damage.add(new DamagedPath(path, path + " is damaged: " + e.getMessage()));
+            damage.add(new DamagedPath(path, Message.of("sync.backup.file-damaged", path, Message.from(e))));
         }
     }
 
@@ -149,9 +150,9 @@ final class BackupMetadataReader {
                     parsedRuns.add(0, new BackupRun(shard, id, index, i == indexPaths.size() - 1, damagedFiles));
                 }
             } catch (NoSuchFileException e) {
-                indexDamage.add(new DamagedPath(run, e.getFile() + " is missing"));
+                indexDamage.add(new DamagedPath(run, Message.of("sync.backup.file-missing", e.getFile())));
             } catch (IllegalArgumentException e) {
-                indexDamage.add(new DamagedPath(run, indexPaths.get(i) + " is damaged: " + e.getMessage()));
+                indexDamage.add(new DamagedPath(run, Message.of("sync.backup.file-damaged", indexPaths.get(i), Message.from(e))));
             }
         }
         if (!indexDamage.isEmpty() && !indexPaths.equals(RunIndex.listIndexFiles(run))) {
@@ -195,12 +196,10 @@ final class BackupMetadataReader {
                         new DamagedPath(
                                 isIndex ? Objects.requireNonNull(path.getParent()) : path,
                                 isIndex
-                                        ? "The run " + path.getParent() + " is missing, or its index"
-                                        : path
-                                                + (size == null
-                                                        ? " is missing"
-                                                        : " has " + size + " bytes in whole lines instead of "
-                                                                + required.sizeBytes())));
+                                        ? Message.of("sync.backup.run-missing", path.getParent())
+                                        : size == null
+ ? Message.of("sync.backup.file-missing", path)
+ : Message.of("sync.backup.file-truncated", path, size, required.sizeBytes())));
             }
         }
         if (!damageByName.isEmpty()) {

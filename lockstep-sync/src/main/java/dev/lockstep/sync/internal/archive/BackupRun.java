@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.internal.file.DataFile;
 import dev.lockstep.sync.internal.file.ServerFiles;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -49,7 +50,7 @@ public final class BackupRun {
     /** The end of the part that is not known to be damaged; null if the snapshot is unusable. */
     private final @Nullable EndMarker intactEnd;
 
-    private final @Nullable String damage;
+    private final @Nullable Message damage;
 
     /**
      * @param isNewest whether {@code index} is the newest index in the run's folder. Each restarted backup that appends to a run writes a
@@ -63,10 +64,10 @@ public final class BackupRun {
         this.isNewest = isNewest;
         // Find the first damaged file. A file that is short only because it was copied while being written counts as
         // open, and ends the run.
-        String firstDamage = null;
+        Message firstDamage = null;
         RunFile damaged = null;
         for (RunFile file : index.files()) {
-            String sizeError = file.isClosed() ? file.checkSize() : null;
+            Message sizeError = file.isClosed() ? file.checkSize() : null;
             if (firstDamage == null && sizeError != null && wasCopiedWhileRunning(file)) {
                 files.add(file.asOpen());
                 break;
@@ -76,7 +77,7 @@ public final class BackupRun {
                 completeFiles.add(file);
             }
             if (firstDamage == null && (sizeError != null || damagedFiles.contains(file.uncompressedPath()))) {
-                firstDamage = sizeError != null ? sizeError : file.actualPath() + " is damaged";
+                firstDamage = sizeError != null ? sizeError : Message.of("sync.backup.data-damaged", file.actualPath());
                 damaged = file;
             }
         }
@@ -204,7 +205,7 @@ public final class BackupRun {
 
     /** Describes the first closed file that is missing or has the wrong size; null if there is none. */
     @Nullable
-    String damage() {
+    Message damage() {
         return damage;
     }
 
@@ -294,8 +295,8 @@ public final class BackupRun {
                         && ChecksummedText.readLines(manifest)
                                 .equals(index.manifestText().lines().toList())
                 ? null
-                : manifest
-                        + " is missing, or does not list the files of its run. Only a plain server needs it; restore --into writes a new one";
+                : manifest + " is missing, or does not list the AOF files next to it. It is only needed to start a"
+                        + " server directly on these files; restore --into writes a new one";
     }
 
     /**

@@ -43,7 +43,7 @@ final class ChecksummedText {
     static String verifyAndStripChecksum(String line) {
         String text = line.substring(0, Math.max(0, line.length() - CHECKSUM_DIGITS - 1));
         if (!line.equals(withChecksum(text))) {
-            throw new IllegalArgumentException("a line does not fit its checksum");
+            throw new IllegalArgumentException("checksum mismatch in a line");
         }
         return text;
     }
@@ -65,7 +65,7 @@ final class ChecksummedText {
 
     static void checkFileSize(long bytes) {
         if (bytes > MAX_FILE_BYTES) {
-            throw new IllegalArgumentException("it has " + bytes + " bytes; expected " + MAX_FILE_BYTES + " at most");
+            throw new IllegalArgumentException("the file is " + bytes + " bytes; expected at most " + MAX_FILE_BYTES);
         }
     }
 
@@ -78,7 +78,7 @@ final class ChecksummedText {
         List<String> text = lines.subList(0, Math.max(0, lines.size() - 1));
         if (lines.isEmpty()
                 || !lines.get(text.size()).equals(CHECKSUM_PREFIX + checksum(String.join("\n", text) + "\n"))) {
-            throw new IllegalArgumentException("its last line is not the checksum of the others");
+            throw new IllegalArgumentException("the checksum in the last line does not match the content");
         }
         return text;
     }
@@ -91,7 +91,8 @@ final class ChecksummedText {
     static String[] splitFields(String line, int count) {
         String[] fields = line.split(" ", count);
         if (fields.length < count) {
-            throw new IllegalArgumentException("a line has " + fields.length + " words; expected " + count);
+            throw new IllegalArgumentException("wrong number of fields in a line: " + fields.length + "; expected "
+                    + count);
         }
         return fields;
     }
@@ -101,7 +102,7 @@ final class ChecksummedText {
         boolean isNumeric =
                 !field.isEmpty() && field.length() <= 18 && field.chars().allMatch(c -> c >= '0' && c <= '9');
         if (!isNumeric || Long.parseLong(field) > max) {
-            throw new IllegalArgumentException("a word is not a number from 0 to " + max);
+            throw new IllegalArgumentException("a field is not a number from 0 to " + max);
         }
         return Long.parseLong(field);
     }

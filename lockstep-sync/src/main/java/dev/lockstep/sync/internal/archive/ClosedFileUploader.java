@@ -234,13 +234,14 @@ public final class ClosedFileUploader {
                     && !process.waitFor(warningInterval.toMillis(), TimeUnit.MILLISECONDS)) {
                 waited = waited.plus(warningInterval);
                 hadSlowUpload = true;
-                slowUploadListener.onSlowUpload(command.get(0) + " " + name + " has run for " + waited.toSeconds()
-                        + " s, and other files wait for it. It is stopped after six hours");
+                slowUploadListener.onSlowUpload(command.get(0) + " " + name + " has been running for "
+                        + waited.toSeconds()
+                        + " s, and is blocking the upload of other files. It will be killed after six hours");
             }
             boolean ended = !process.isAlive();
             if (!ended || process.exitValue() != 0) {
                 throw new IOException(command.get(0) + " " + name
-                        + (ended ? " ended with exit code " + process.exitValue() : " did not end within six hours"));
+                        + (ended ? " exited with code " + process.exitValue() : " timed out after six hours"));
             }
         } finally {
             process.descendants().forEach(ProcessHandle::destroy);

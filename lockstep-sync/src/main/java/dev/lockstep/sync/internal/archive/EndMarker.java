@@ -43,7 +43,7 @@ record EndMarker(long offset, int database, Instant time, long bytes) {
                 ChecksummedText.verifyAndStripChecksum(line).substring(PREFIX.length()), 5);
         if (ChecksummedText.parseNumber(fields[3]) != position
                 || (crc.isPresent() && !fields[4].equals(ChecksummedText.hex(crc.getAsLong())))) {
-            throw new IllegalArgumentException("the bytes do not fit their checksum");
+            throw new IllegalArgumentException("checksum mismatch");
         }
         return new EndMarker(
                 ChecksummedText.parseNumber(fields[0]),

@@ -82,7 +82,7 @@ final class IncrementScanner {
                     intactBytes,
                     scan == null ? null : scan.lastMarker,
                     file.actualPath() + " is damaged after byte " + intactBytes + ": "
-                            + (e instanceof EOFException ? "it ends within a command" : e.getMessage()),
+                            + (e instanceof EOFException ? "unexpected end of file inside a command" : e.getMessage()),
                     scan == null ? null : scan.flushInIntactPart());
         }
     }
@@ -157,7 +157,7 @@ final class IncrementScanner {
             }
             position += length;
             if (!readLine().isEmpty()) {
-                throw new IllegalArgumentException("a word is longer than announced");
+                throw new IllegalArgumentException("an argument is longer than its declared length");
             }
         }
         return name;
@@ -174,7 +174,7 @@ final class IncrementScanner {
         StringBuilder line = new StringBuilder();
         for (int next = in.read(); next != '\n'; next = in.read()) {
             if (next < 0 || line.length() > MAX_LINE_BYTES) {
-                throw new EOFException("a line has no end");
+                throw new EOFException("unterminated line");
             }
             position++;
             if (next != '\r') {

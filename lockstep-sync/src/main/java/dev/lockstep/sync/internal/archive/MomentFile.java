@@ -74,7 +74,7 @@ record MomentFile(
                 if (id.isFormat1()) {
                     return null;
                 }
-                throw new IllegalArgumentException("it has no moment"); // a writer creates it with its first moment
+                throw new IllegalArgumentException("the file contains no restore point"); // a writer creates it with its first moment
             }
         }
         RecordedMoment first = parser.moments.get(0);
@@ -203,7 +203,8 @@ record MomentFile(
         private RecordedMoment parseMoment(String[] fields) {
             if (shards.isEmpty() || fields.length != shards.size() + 1) {
                 throw new IllegalArgumentException(
-                        "a line has " + (fields.length - 1) + " offsets for " + shards.size() + " shards");
+                        "wrong number of offsets in a line: " + (fields.length - 1) + "; expected one per shard ("
+                                + shards.size() + ")");
             }
             List<RecordedMoment.ShardState> parts = new ArrayList<>();
             for (RecordedMoment.ShardState template : shards) {
@@ -218,7 +219,7 @@ record MomentFile(
             if (!moments.isEmpty()
                     && (moment.time().isBefore(last().time())
                             || parts.size() != last().shards().size())) {
-                throw new IllegalArgumentException("a moment does not follow the one before it");
+                throw new IllegalArgumentException("restore points are out of order");
             }
             return moment;
         }

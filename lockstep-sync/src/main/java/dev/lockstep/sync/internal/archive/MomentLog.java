@@ -119,8 +119,8 @@ public final class MomentLog {
     /** @throws IllegalArgumentException if a moment cannot have this name */
     public static void checkName(String name) {
         if (!MomentFile.NAME_PATTERN.matcher(name).matches()) {
-            throw new IllegalArgumentException("'" + name + "' cannot be the name of a moment; expected a letter, and"
-                    + " then up to 63 of A-Z, a-z, 0-9, '_', '.' and '-'");
+            throw new IllegalArgumentException("Invalid restore point name '" + name
+                    + "': expected a letter followed by up to 63 of A-Z, a-z, 0-9, '_', '.' and '-'");
         }
     }
 

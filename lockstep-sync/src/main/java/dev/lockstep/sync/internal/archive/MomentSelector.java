@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * incident (a key loss at the source). A salvage is the fallback that restores each shard separately, as far as its data goes.
  */
 public final class MomentSelector {
-    private static final String SALVAGE_HINT = ". As a last resort, --salvage restores each shard as far as it goes";
+    private static final String SALVAGE_HINT = ". As a last resort, --salvage restores as much of each shard as possible";
 
     private final BackupFolder backup;
     /** The backup's restorable moments, grouped into segments. */
@@ -96,11 +96,11 @@ public final class MomentSelector {
         return searchOrSalvage(Instant.MAX, () -> {
             Timeline.Segment lastSegment = timeline.latest()
                     .orElseThrow(() -> missingMoment(
-                            backup.damage().isEmpty() ? "has no moment yet" : "has no sound moment", null, List.of()));
+                            backup.damage().isEmpty() ? "has no restore point yet" : "has no complete restore point", null, List.of()));
             Instant time = lastSegment.last().time();
             if (mayDamageHideLaterMoment(lastSegment)) {
-                throw new MomentMissingException(errorPrefix("may have lost its latest moments")
-                        + "The latest that it can restore is " + time + ": choose that with --until" + salvageHint());
+                throw new MomentMissingException(errorPrefix("may have lost its latest restore points")
+                        + "The latest usable restore point is " + time + ": select it with --until" + salvageHint());
             }
             List<String> warnings = new ArrayList<>();
             Instant lastActivity = lastActivityTime(lastSegment);
@@ -109,14 +109,15 @@ public final class MomentSelector {
                     // Makes searchOrSalvage fall back to a salvage, which may reach further.
                     throw new MomentMissingException("");
                 }
-                warnings.add("The backup ran until " + lastActivity + ", but its latest sound moment is " + time
-                        + ". --salvage restores each shard as far as it goes");
+                warnings.add("The backup ran until " + lastActivity + ", but its latest complete restore point is "
+                        + time + ". --salvage restores as much of each shard as possible");
             }
             if (backup.metadata().wasCopiedWhileRunning) {
-                warnings.add("This folder was copied while its backup ran. The copy reaches up to " + time);
+                warnings.add("This directory was copied while the backup was running. The copy is restorable up to "
+                        + time);
             }
             if (warnsOfDamage && !backup.damage().isEmpty()) {
-                warnings.add("The backup has damage that this moment does not need: "
+                warnings.add("The backup has damage that does not affect this restore point: "
                         + backup.damage().get(0));
             }
             keyLossWarning(lastSegment.last()).ifPresent(warnings::add);
@@ -206,13 +207,13 @@ public final class MomentSelector {
         return Stream.concat(pinned.stream(), timeline.periodicSegments().stream())
                 .filter(hasFarMoreKeys)
                 .reduce((chosen, later) -> pinned.filter(chosen::equals).orElse(later))
-                .map(segment -> "The latest moment has only " + RecordedIncident.formatCount(latest.keyCount())
-                        + " keys, and the moment "
+                .map(segment -> "The key count of the latest restore point is only "
+                        + RecordedIncident.formatCount(latest.keyCount()) + ", while the restore point "
                         + (segment.file().name().isEmpty()
                                 ? segment.last().time()
-                                : segment.file().name()) + " has "
-                        + RecordedIncident.formatCount(segment.last().keyCount())
-                        + ". --list shows all, and --until chooses one");
+                                : segment.file().name())
+                        + " has " + RecordedIncident.formatCount(segment.last().keyCount())
+                        + ". Use --list to show all restore points, and --until to select one");
     }
 
     /**
@@ -235,8 +236,7 @@ public final class MomentSelector {
                                         .time()
                                         .isBefore(covering.last().time()))) {
                     throw missingMoment(
-                            "has no moment at " + time + ". "
-                                    + covering.file().readAll().damage(),
+                            "has no restore point at " + time + ". " + covering.file().readAll().damage(),
                             time,
                             nearbyTimes);
                 }
@@ -257,7 +257,7 @@ public final class MomentSelector {
                         });
             }
             if (matches.isEmpty()) {
-                throw missingMoment("has no moment at " + time + describeGapAt(time), time, nearbyTimes);
+                throw missingMoment("has no restore point at " + time + describeGapAt(time), time, nearbyTimes);
             }
             Match chosen = selectOccurrence(matches, time.toString(), occurrence);
             // A periodic moment is taken at most MAX_LEAD before each full second. An older match means that the
@@ -266,7 +266,7 @@ public final class MomentSelector {
                     .time()
                     .isBefore(time.truncatedTo(ChronoUnit.SECONDS).minus(MomentLimits.MAX_LEAD))) {
                 throw missingMoment(
-                        "has no moment at " + time + ", because the moment of that second came too late",
+                        "has no restore point at " + time + ", because the one for that second was recorded too late",
                         time,
                         nearbyTimes);
             }
@@ -321,16 +321,16 @@ public final class MomentSelector {
             List<String> names = backup.namedMoments().stream()
                     .map(BackupFolder.NamedMoment::name)
                     .toList();
-            throw new OperatorNeededException(errorPrefix("has no moment with the name '" + name + "'")
+            throw new OperatorNeededException(errorPrefix("has no restore point named '" + name + "'")
                     + (names.isEmpty()
-                            ? "It has no named moments; give a time"
-                            : "Give a time, or a name such as "
+                            ? "It has no named restore points; specify a time"
+                            : "Specify a time, or a name such as "
                                     + String.join(", ", names.subList(Math.max(0, names.size() - 5), names.size()))));
         }
         return searchOrSalvage(recordedTime.get(), () -> {
             if (matches.isEmpty()) {
                 throw missingMoment(
-                        "lacks the writes of a shard up to the moment '" + name + "', " + recordedTime.get(),
+                        "is missing a shard's writes up to the restore point '" + name + "', " + recordedTime.get(),
                         recordedTime.get(),
                         List.of());
             }
@@ -354,21 +354,21 @@ public final class MomentSelector {
         List<String> warnings = new ArrayList<>();
         if (incident.candidate() == LossCandidate.PEAK) {
             warnings.add(
-                    "An earlier release has named this moment at the last peak of the key count, so a later moment may be better. The loss was seen at "
-                            + incident.time()
+                    "An older Lockstep version placed this restore point at the last peak of the key"
+                            + " count, so a later one may be better. The loss was detected at " + incident.time()
                             + backup.findLastMoment(
                                             (moment, runs) -> moment.time().isBefore(incident.time()))
                                     .filter(moment ->
                                             moment.time().isAfter(chosen.last().time()))
-                                    .map(moment -> ". The last moment before that has "
+                                    .map(moment -> ". The last restore point before that has "
                                             + RecordedIncident.formatCount(moment.keyCount()) + " keys: --until "
                                             + moment.time())
-                                    .orElse(", and the backup has no moment in between"));
+                                    .orElse(", and the backup has no restore point in between"));
         } else if (incident.candidate() != LossCandidate.LAST) {
-            warnings.add("It is not known when this loss began. This moment is the " + incident.candidateLabel()
-                    + " candidate, with "
+            warnings.add("It is not known when this loss began. This restore point is the "
+                    + incident.candidateLabel() + " candidate, with "
                     + RecordedIncident.formatCount(chosen.last().keyCount())
-                    + " keys. If you know the time, give it to --until");
+                    + " keys. If you know the time, pass it to --until");
         }
         for (Timeline.Segment other : timeline.namedSegments()) {
             if (!other.equals(chosen)
@@ -395,7 +395,7 @@ public final class MomentSelector {
         if (occurrence > matches.size() || (occurrence == 0 && !haveSamePositions)) {
             throw new OperatorNeededException(errorPrefix(
                             "has " + requested + (matches.size() == 1 ? " once" : " " + matches.size() + " times"))
-                    + "In the order in which they were taken, choose "
+                    + "Choose one of the following (oldest first): "
                     + IntStream.range(0, matches.size())
                             .mapToObj(i -> "'" + requested + "#" + (i + 1) + "'"
                                     + (matches.get(i).moment.keyCount() < 0
@@ -434,7 +434,7 @@ public final class MomentSelector {
         RecordedMoment moment = content.moments().stream()
                 .filter(candidate -> candidate.time().equals(time))
                 .findFirst()
-                .orElseThrow(() -> new MomentMissingException(errorPrefix("cannot restore its moment " + time)
+                .orElseThrow(() -> new MomentMissingException(errorPrefix("cannot be restored to " + time)
                         + content.damage() + ". Choose an earlier time" + salvageHint()));
         Map<Path, String> damage = new LinkedHashMap<>();
         List<RestorePoint.Shard> shards = new ArrayList<>();
@@ -448,13 +448,13 @@ public final class MomentSelector {
             uncoveredSlots.andNot(shard.slots().all());
         }
         if (!damage.isEmpty()) {
-            throw new MomentMissingException(errorPrefix("cannot restore its moment " + time)
+            throw new MomentMissingException(errorPrefix("cannot be restored to " + time)
                     + String.join(". ", damage.values()) + ". " + damageAdvice(backup, damage.keySet(), time));
         }
         List<String> warnings = new ArrayList<>(initialWarnings);
         if (!uncoveredSlots.isEmpty()) {
-            warnings.add("No shard of this moment has the slots " + SlotRange.text(SlotRange.of(uncoveredSlots))
-                    + ". Unless the source lacked them too, " + file.path() + " is damaged");
+            warnings.add("No shard in this restore point covers slots " + SlotRange.text(SlotRange.of(uncoveredSlots))
+                    + ". Unless they were also unassigned on the source, " + file.path() + " is damaged");
         }
         boolean isNamed = !file.name().isEmpty();
         // The second argument says whether the moment is exact. The empty list means that no salvage has left anything
@@ -467,10 +467,11 @@ public final class MomentSelector {
     public static String damageAdvice(BackupFolder backup, Collection<Path> damagedFiles, Instant moment) {
         Instant other = backup.withDamaged(damagedFiles).latestUpTo(moment).orElse(null);
         if (moment.equals(other)) {
-            return "An older snapshot has this moment too: add --salvage to use that";
+            return "This restore point can also be reached from an older snapshot: add --salvage to use it";
         }
-        return "Take another copy of the files"
-                + (other == null ? "" : ", or choose an earlier moment: the latest that does without them is " + other)
+        return "Use another copy of the files"
+                + (other == null ? "" : ", or choose an earlier restore point: the latest one that does not need them is "
+                        + other)
                 + SALVAGE_HINT;
     }
 
@@ -496,11 +497,12 @@ public final class MomentSelector {
                         List.of(segment.first().time(), segment.last().time())));
         if (time == null || usable.isEmpty()) {
             return new MomentMissingException(
-                    errorPrefix(problem) + "Expected a snapshot of every shard, and a moment after it" + salvageHint());
+                    errorPrefix(problem) + "Expected a snapshot of every shard, followed by a restore point"
+                            + salvageHint());
         }
         String nearest = Stream.concat(
-                        Stream.ofNullable(usable.floor(time)).map(before -> "the nearest before it is " + before),
-                        Stream.ofNullable(usable.ceiling(time)).map(after -> "the nearest after it is " + after))
+                        Stream.ofNullable(usable.floor(time)).map(before -> "the nearest earlier one is " + before),
+                        Stream.ofNullable(usable.ceiling(time)).map(after -> "the nearest later one is " + after))
                 .collect(Collectors.joining(", "));
         return new MomentMissingException(errorPrefix(problem) + "Choose another time: " + nearest
                 + (backup.damage().isEmpty() ? "" : salvageHint()));

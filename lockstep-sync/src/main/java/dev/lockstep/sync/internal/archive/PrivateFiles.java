@@ -152,7 +152,7 @@ final class PrivateFiles {
     /** The entries of a folder that the user has named. */
     static List<Path> listRootFolder(Path folder) throws IOException {
         if (Files.isRegularFile(folder)) {
-            throw new OperatorNeededException(folder + " is a file; expected a new or an empty folder");
+            throw new OperatorNeededException(folder + " is a file; expected a new or empty directory");
         }
         return list(folder);
     }

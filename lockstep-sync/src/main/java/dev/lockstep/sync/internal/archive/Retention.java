@@ -175,12 +175,12 @@ public final class Retention {
                 .flatMap(file -> Stream.ofNullable(file.incident()))
                 .toList();
         if (losses.isEmpty()) {
-            throw new OperatorNeededException("The backup in " + backup.folder() + " has no moment '" + name
-                    + "' before a loss of keys. "
+            throw new OperatorNeededException("The backup in " + backup.folder() + " has no restore point '" + name
+                    + "' that precedes a key loss. "
                     + pinned(timeline).stream()
                             .findFirst()
                             .map(segment -> "The pinned one is " + timeline.uniqueName(segment))
-                            .orElse("No moment is pinned"));
+                            .orElse("No restore point is pinned"));
         }
         for (MomentFile file : backup.metadata().namedMomentFiles) {
             if (losses.stream().anyMatch(loss -> loss.isSameLoss(file.incident()))) {

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.internal.file.DataFile;
 import dev.lockstep.sync.internal.file.ServerFiles;
+import dev.lockstep.topology.Message;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -44,7 +45,7 @@ record RunFile(
     static RunFile named(Path run, String name, int number, long startOffset) {
         if (!name.matches(
                 Pattern.quote(PREFIX) + (number == 0 ? "1\\.base\\.rdb" : number + "(-[0-9a-f]{12})?\\.incr\\.aof"))) {
-            throw new IllegalArgumentException("it does not list file " + number + " as a backup does");
+            throw new IllegalArgumentException("invalid entry for file " + number);
         }
         return new RunFile(run.resolve(AOF_FOLDER).resolve(name), number, startOffset, null, "");
     }
@@ -86,13 +87,13 @@ record RunFile(
 
     /** Returns an error message if this closed file is missing or has the wrong size; otherwise null. */
     @Nullable
-    String checkSize() throws IOException {
+    Message checkSize() throws IOException {
         long expectedBytes = closedEnd().bytes();
         long actualBytes = PrivateFiles.size(uncompressedPath);
         if (actualBytes >= 0) {
             return actualBytes == expectedBytes
                     ? null
-                    : uncompressedPath + " has " + actualBytes + " bytes instead of " + expectedBytes;
+                    : Message.of("sync.backup.file-size", uncompressedPath, actualBytes, expectedBytes);
         }
         Path compressed = DataFile.compressedPath(uncompressedPath);
         try (FileChannel file = FileChannel.open(compressed)) {
@@ -101,9 +102,9 @@ record RunFile(
             boolean matches = file.size() > 4
                     && file.read(trailer, file.size() - 4) == 4
                     && trailer.getInt(0) == (int) expectedBytes;
-            return matches ? null : compressed + " does not unpack to " + expectedBytes + " bytes";
+            return matches ? null : Message.of("sync.backup.gzip-size", compressed, expectedBytes);
         } catch (NoSuchFileException e) {
-            return uncompressedPath + " is missing";
+            return Message.of("sync.backup.file-missing", uncompressedPath);
         }
     }
 

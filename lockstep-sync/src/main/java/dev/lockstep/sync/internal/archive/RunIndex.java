@@ -49,12 +49,12 @@ record RunIndex(
         secretNames = Set.copyOf(secretNames);
         crcBySha256 = Map.copyOf(crcBySha256);
         if (lineage.isEmpty() || files.isEmpty() || !files.get(0).isClosed()) {
-            throw new IllegalArgumentException("it lacks a history or the snapshot");
+            throw new IllegalArgumentException("the replication ID or the snapshot entry is missing");
         }
         for (int i = 1; i < files.size(); i++) {
             EndMarker previousEnd = files.get(i - 1).end();
             if (previousEnd == null || previousEnd.offset() != files.get(i).startOffset()) {
-                throw new IllegalArgumentException("its file " + i + " does not follow the one before it");
+                throw new IllegalArgumentException("file " + i + " does not continue from the previous file");
             }
         }
     }
@@ -108,7 +108,7 @@ record RunIndex(
             }
         }
         if (startedAt == null || (isFormat1 && endFields == null)) {
-            throw new IllegalArgumentException("it lacks a line 'begun' or 'end'");
+            throw new IllegalArgumentException("the 'begun' or 'end' line is missing");
         }
         return isFormat1 && endFields != null
                 ? readFormat1(path, startedAt, lineage, endFields)
@@ -179,8 +179,8 @@ record RunIndex(
             return new RunIndex(path, startedAt, lineage, files, Set.of(), Map.of(), knownEnd);
         } catch (OperatorNeededException | IllegalArgumentException e) {
             throw new IllegalArgumentException(
-                    "its manifest is not that of a backup (" + e.getMessage()
-                            + "); has a server been started in this folder?",
+                    "its AOF manifest was not written by a backup (" + e.getMessage()
+                            + "); was a server started in this directory?",
                     e);
         }
     }

@@ -131,7 +131,7 @@ public final class RunWriter implements AutoCloseable {
             while (incrementBytes < end.bytes()) {
                 byte[] chunk = from.readNBytes((int) Math.min(CHUNK_BYTES, end.bytes() - incrementBytes));
                 if (chunk.length == 0) {
-                    throw new EOFException(previous.uncompressedPath() + " has become shorter");
+                    throw new EOFException(previous.uncompressedPath() + " has been truncated");
                 }
                 writeAndHash(to, ByteBuffer.wrap(chunk));
             }
@@ -304,7 +304,7 @@ public final class RunWriter implements AutoCloseable {
         // index is gone too, the whole run was deleted, and the backup takes a new snapshot anyway.
         if (PrivateFiles.size(lastFile().uncompressedPath()) != incrementBytes && Files.exists(indexPath())) {
             throw new IOException(
-                    "another program has cut, extended or deleted " + lastFile().uncompressedPath());
+                    "another program has truncated, extended or deleted " + lastFile().uncompressedPath());
         }
         writeAndHash(out, writeBuffer.nioBuffer());
         writeBuffer.clear();

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.SlotRange;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -99,11 +100,12 @@ final class Salvage {
                     new ShardSlots(SlotRange.of(owned), SlotRange.of(possiblyImported))));
             // The backup's damage list does not cover runs whose lost index had to be rebuilt.
             Optional.ofNullable(candidate.run.damage())
+                    .map(Message::toString)
                     .filter(text -> !losses.contains(text))
                     .ifPresent(losses::add);
             boolean isOneOfSeveral =
                     candidate.slots == null ? candidates.size() > 1 : !knownSlots.equals(ShardSlots.ALL);
-            losses.add("What was written to " + BackupRun.SHARD_PREFIX + candidate.run.shard() + " after "
+            losses.add("Writes to " + BackupRun.SHARD_PREFIX + candidate.run.shard() + " after "
                     + candidate.completeUntil + (isOneOfSeveral ? ", and any keys that moved there since" : ""));
             selected.add(candidate);
             latest = candidate.completeUntil.isAfter(latest) ? candidate.completeUntil : latest;
@@ -120,8 +122,8 @@ final class Salvage {
         }
         losses.addAll(damage.values());
         if (!uncoveredSlots.isEmpty() && candidates.stream().allMatch(candidate -> candidate.slots != null)) {
-            losses.add("The keys of the slots " + SlotRange.text(SlotRange.of(uncoveredSlots))
-                    + ", of which no snapshot can be used, and any keys that were moving to their shard");
+            losses.add("The keys in slots " + SlotRange.text(SlotRange.of(uncoveredSlots))
+                    + ", which have no usable snapshot, and any keys that were migrating to their shard");
         }
         return shards.isEmpty()
                 ? null
@@ -136,8 +138,8 @@ final class Salvage {
             candidate.run.findFlush(
                     candidate.offset,
                     (command, before) ->
-                            warnings.add("This salvage repeats a " + command + " of " + BackupRun.SHARD_PREFIX
-                                    + candidate.run.shard() + ". To leave it out, choose " + before.time()
+                            warnings.add("This salvage replays a " + command + " on " + BackupRun.SHARD_PREFIX
+                                    + candidate.run.shard() + ". To skip it, choose " + before.time()
                                     + " or an earlier time with --until"));
         }
         return warnings;

@@ -26,7 +26,7 @@ public final class StaleMarkerFile {
             return e instanceof NoSuchFileException || !Files.exists(file)
                     ? Optional.empty()
                     : Optional.of(
-                            file + " marks the backup as stale, and cannot be read. Read the log of lockstep backup");
+                            file + " marks the backup as stale, but cannot be read. See the log of lockstep backup");
         }
     }
 

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Timeline {
 
-    static final String MISSING_WRITES_REASON = "the backup lacks the writes of a shard";
+    static final String MISSING_WRITES_REASON = "the backup is missing a shard's writes";
 
     /**
      * Consecutive restorable moments of one file that need the same runs. A named moment is a segment by itself.
@@ -125,7 +125,7 @@ final class Timeline {
                     periodicSegments.get(periodicSegments.size() - 1).last.time();
             boolean exceedsThreshold = first.time().isAfter(previousTime.plus(MomentLimits.READER_GAP_THRESHOLD));
             gapReason = pendingGapReason == null && exceedsThreshold
-                    ? "the backup has no moment of that time"
+                    ? "the backup has no restore point for that time"
                     : pendingGapReason;
         }
         periodicSegments.add(new Segment(file, first, last, requiredRuns, gapReason));

@@ -38,15 +38,16 @@ final class BackupHealthReporter {
         boolean isHealthy = latestRestorable != null
                 && latestRestorable.plus(MomentLimits.MAX_WRITE_DELAY).isAfter(now);
         if (isHealthy && !wasHealthy) {
-            events.accept("The backup is sound up to " + latestRestorable + ", and follows the source");
+            events.accept("The backup is sound (restorable) up to " + latestRestorable
+                    + ", and is replicating from the source");
         } else if (!isHealthy && stalledAt != null && !stalledAt.equals(latestRestorable)) {
             warnings.accept("The backup lags by more than " + MomentLimits.MAX_WRITE_DELAY.toSeconds()
                     + " s. Check the network to the source, the lag of its replicas, and the disk");
         } else if (!isHealthy
                 && (latestRestorable != null
                         || snapshotPendingAt.plus(MomentLimits.MAX_WRITE_DELAY).isBefore(now))) {
-            warnings.accept("The backup has had no sound moment since "
-                    + (latestRestorable != null ? latestRestorable : "its start"));
+            warnings.accept("The backup has had no complete restore point since "
+                    + (latestRestorable != null ? latestRestorable : "it started"));
         }
         wasHealthy = isHealthy;
         if (isHealthy || stalledAt == null) {
@@ -54,7 +55,7 @@ final class BackupHealthReporter {
         }
         for (String damage : backup.damage()) {
             if (reportedDamage.add(damage)) {
-                warnings.accept(damage + ". The moments that need it cannot be restored");
+                warnings.accept(damage + ". Restore points that depend on it cannot be restored");
             }
         }
         for (BackupState.Gap gap : backup.gaps()) {

@@ -86,8 +86,9 @@ public final class BackupSource implements AutoCloseable {
         PsyncSupport psyncSupport = PsyncSupport.probe(source, shards(), options.psyncName);
         if (psyncSupport.verdict() == PsyncSupport.Verdict.REFUSED) {
             throw new SyncException(
-                    "A backup needs PSYNC, and " + psyncSupport.reason() + ". Grant the user +psync and +replconf."
-                            + " If the service forbids them, copy it to a server of your own with sync, and back that up");
+                    "A backup requires PSYNC, but " + psyncSupport.reason()
+                            + ". Grant the user +psync and +replconf. If the service does not allow them, sync it to"
+                            + " a server of your own, and back up that server");
         }
         String clusterNodes = "";
         for (NodeAddress node : nodesToReplicate()) {

@@ -87,8 +87,9 @@ public final class BackupSupervisor {
                 .filter(time -> time.isAfter(startedAt.plusSeconds(1)))
                 .ifPresent(
                         time -> options.listener.warning(
-                                "The backup has moments up to " + time
-                                        + ", which is in the future. Check the clock. The latest moment is the one that was taken last"));
+                                "The backup has restore points up to " + time
+                                        + ", which is in the future. Check the system clock. The most recently recorded restore"
+                                        + " point counts as the latest"));
         Thread momentThread = new Thread(this::runMomentLoop, "lockstep-moments");
         Thread maintenanceThread = new Thread(this::runMaintenanceLoop, "lockstep-tidy");
         try (StalenessMonitor staleness = source.newStalenessMonitor(archive.folder())) {
@@ -102,11 +103,12 @@ public final class BackupSupervisor {
                         || maintenanceThread.getState() == Thread.State.TERMINATED
                         || recorders.hasAnyDied()) {
                     throw new SyncException(
-                            "A thread of the backup has failed with the error that is printed above. Start the backup again: it continues");
+                            "A backup thread failed with the error printed above. Restart the backup to resume it");
                 }
                 if (once && warnings.havePersistedFor(STALL_TIMEOUT, clock.instant())) {
                     throw new SyncException(
-                            "The backup was held up for five minutes, and has no new moment. Its warnings say why");
+                            "The backup was stalled for five minutes without a new restore point. See the earlier"
+                                    + " warnings for the cause");
                 }
                 sleepAfterIteration(once ? SECOND_MILLIS / 4 : SECOND_MILLIS, startMillis);
             }
@@ -185,7 +187,7 @@ public final class BackupSupervisor {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
-            warn("The moments of the backup cannot be written: " + e.getMessage());
+            warn("Cannot write the backup's restore points: " + e.getMessage());
         }
     }
 
@@ -213,7 +215,7 @@ public final class BackupSupervisor {
                         return;
                     }
                     momentLog.recordGap(String.valueOf(e.getMessage()));
-                    warn("The backup has no moment for now, because " + e.getMessage());
+                    warn("The backup cannot record restore points for now, because " + e.getMessage());
                 }
             }
         } catch (InterruptedException e) {
@@ -231,7 +233,7 @@ public final class BackupSupervisor {
                     moment,
                     null);
         } catch (RetryLaterException | IOException | OperatorNeededException e) {
-            warn("An exact moment is left out, because " + e.getMessage());
+            warn("Skipped an exact (cross-shard consistent) restore point, because " + e.getMessage());
         }
     }
 
@@ -261,7 +263,7 @@ public final class BackupSupervisor {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
-            warn("A file of the backup could not be deleted, packed or handed on: " + e.getMessage());
+            warn("Cannot delete, compress or upload a backup file: " + e.getMessage());
             return false;
         }
     }

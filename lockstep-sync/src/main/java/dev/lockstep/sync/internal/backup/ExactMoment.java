@@ -26,11 +26,13 @@ public final class ExactMoment {
         if (backup.latestTime()
                 .filter(time -> Duration.between(time, clock.instant()).abs().toSeconds() < timeoutSeconds)
                 .isEmpty()) {
-            throw new SyncException("The backup in " + folder + " has no moment of the last " + timeoutSeconds
-                    + " s; expected a running one. Start lockstep backup, and wait until it is sound");
+            throw new SyncException("The backup in " + folder + " has no restore point from the last "
+                    + timeoutSeconds
+                    + " s, so it does not seem to be running. Start lockstep backup, and wait until it is"
+                    + " restorable");
         }
         if (backup.hasMomentNamed(name)) {
-            throw new SyncException("The backup has a moment '" + name + "' already. Choose another name");
+            throw new SyncException("The backup already has a restore point named '" + name + "'. Choose another name");
         }
         Path file;
         try (MomentSource momentSource = source.newMomentSource(clock)) {
@@ -42,9 +44,10 @@ public final class ExactMoment {
                 backup = backup.reopen()) {
             if (clock.instant().isAfter(deadline)) {
                 Files.delete(file);
-                throw new SyncException("The writes up to the moment '" + name + "' have not reached " + folder
+                throw new SyncException("The writes up to the restore point '" + name + "' did not reach " + folder
                         + " within " + timeoutSeconds
-                        + " s, so the moment is dropped. Check that the backup runs, with this source");
+                        + " s, so the restore point was discarded. Check that the backup is running with this"
+                        + " source");
             }
             Thread.sleep(POLL_MILLIS);
         }

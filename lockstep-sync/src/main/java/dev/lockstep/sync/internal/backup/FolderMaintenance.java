@@ -54,10 +54,10 @@ final class FolderMaintenance {
         if (skew.abs().compareTo(CLOCK_SKEW_WARNING_THRESHOLD) > 0) {
             context.warnings()
                     .accept(
-                            "The clock of this machine is "
-                                    + skew.abs().plusSeconds(30).toMinutes() + " minutes "
+                            "The clock of this machine is " + skew.abs().plusSeconds(30).toMinutes() + " minutes "
                                     + (skew.isNegative() ? "behind" : "ahead of")
-                                    + " the source's. Moments get this machine's time, and expire by the earlier clock. Correct the wrong one");
+                                    + " the source's. Restore points use this machine's time, and expire by whichever clock"
+                                    + " is earlier. Correct the wrong clock");
         }
     }
 
@@ -113,11 +113,11 @@ final class FolderMaintenance {
                 return;
             }
             for (Path run : Retention.deleteExpired(backup, cutoff, protectedRuns)) {
-                String text = "No kept moment needs " + run + ", so it was deleted";
+                String text = "Deleted " + run + ", which no retained restore point needs";
                 if (isUploaded) {
                     context.events().accept(text);
                 } else {
-                    context.warnings().accept(text + ", perhaps before all its files were handed on");
+                    context.warnings().accept(text + ", possibly before all its files were uploaded");
                 }
             }
         }

@@ -54,7 +54,7 @@ final class IncidentTracker {
     static final int REPLAY_STRIDE = 30;
 
     private static final String BEFORE_CLEAN_UP_PREFIX = "before-cleanup";
-    private static final String NO_MOMENT_SUFFIX = ", and the backup has no moment from before that";
+    private static final String NO_MOMENT_SUFFIX = ", and the backup has no earlier restore point";
 
     /**
      * A command in the stream of a shard.
@@ -326,7 +326,7 @@ final class IncidentTracker {
         }
         return slots.size() == before.shards().size()
                 ? " on all shards"
-                : " on the shards of the slots " + String.join(", ", slots);
+                : " on the shards with slots " + String.join(", ", slots);
     }
 
     /** Returns null if no restorable moment precedes the flushes. */
@@ -382,7 +382,7 @@ final class IncidentTracker {
 
     private static String restoreAdvice(LossCandidate candidate, String name, RecordedMoment moment) {
         String subject = switch (candidate) {
-            case LAST, PEAK -> "The moment before that";
+            case LAST, PEAK -> "The last restore point before that";
             case EARLIEST -> "It is not known when the loss began. The earliest candidate, " + moment.time() + ",";
             case LATEST -> "The latest candidate, " + moment.time() + ",";
         };
@@ -394,8 +394,9 @@ final class IncidentTracker {
     /** Empty unless a larger loss is pinned in place of this one. */
     private static String expiryNote(BackupFolder backup, String name) throws IOException {
         return Retention.pinnedInsteadOf(reopen(backup), name)
-                .map(other -> ". It expires with --keep, because " + other
-                        + " has more keys and is pinned. To pin this one instead, run backup --release " + other)
+                .map(other -> ". It expires according to --keep, because " + other
+                        + " has more keys and is pinned. To pin this restore point instead, run backup --release "
+                        + other)
                 .orElse("");
     }
 

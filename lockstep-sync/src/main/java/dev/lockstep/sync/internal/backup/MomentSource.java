@@ -97,7 +97,8 @@ final class MomentSource implements AutoCloseable {
             }
         }
         throw new RetryLaterException(
-                "the primaries took " + lastLatency.toMillis() + " ms to answer, longer than their pause");
+                "the primaries took " + lastLatency.toMillis()
+                        + " ms to respond, which is longer than their write pause");
     }
 
     /** How far this machine's clock was ahead of a primary's clock at the moment just captured; zero if no primary reports its time. */
@@ -130,7 +131,7 @@ final class MomentSource implements AutoCloseable {
                 return moment;
             }
         }
-        throw new RetryLaterException("slots were moving to and fro, or had no owner that answered");
+        throw new RetryLaterException("slots were migrating back and forth, or had no reachable owner");
     }
 
     private List<PrimarySample> queryAll(List<ServerConnection> primaries, int pauseMillis)
@@ -195,10 +196,10 @@ final class MomentSource implements AutoCloseable {
         Position position = replies.get(0).primaryPosition();
         InfoText info = replies.get(0).info();
         if (position == null) {
-            throw new RetryLaterException("a shard was changing its primary");
+            throw new RetryLaterException("a shard was failing over");
         }
         if (info.number("loading", 0) == 1) {
-            throw new RetryLaterException("a primary was loading its data");
+            throw new RetryLaterException("a primary was loading its dataset");
         }
         long micros = info.number("server_time_usec", -1);
         serverTime = micros < 0 ? null : Instant.EPOCH.plus(micros, ChronoUnit.MICROS);
@@ -221,7 +222,7 @@ final class MomentSource implements AutoCloseable {
                 continue;
             }
             if (primary == null || !primary.reachable()) {
-                throw new RetryLaterException("shard " + shard.name() + " had no primary that answered the backup");
+                throw new RetryLaterException("shard " + shard.name() + " had no reachable primary");
             }
             primaries.add(primary);
         }

@@ -24,6 +24,7 @@ import dev.lockstep.sync.internal.spool.SnapshotAbandonedException;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
 import dev.lockstep.sync.internal.spool.StreamStart;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
@@ -184,7 +185,7 @@ final class ShardRecorder {
                     // the heap.
                     runFolder = null;
                     resuming = false;
-                    warn("takes a new snapshot, because a command does not fit into the heap. Raise -Xmx");
+                    warn("is taking a new snapshot, because a command does not fit in the heap. Raise -Xmx");
                     Thread.sleep(snapshotBackoff.toMillis());
                 } catch (IOException | RetryLaterException | RuntimeException e) {
                     resuming = false; // on a full disk it can resume only after old runs are deleted
@@ -192,7 +193,7 @@ final class ShardRecorder {
                         warn(
                                 e instanceof IOException && !(e instanceof SnapshotAbandonedException)
                                         ? "cannot be written: " + e.getMessage()
-                                        : "is held up: " + e.getMessage());
+                                        : "is stalled: " + e.getMessage());
                         long tooFewBytes = Math.min(freeBytesBefore, freeBytes());
                         // Each snapshot costs the source a fork, so a disk that stays full must not ask for many.
                         Thread.sleep((runFolder == null ? snapshotBackoff : RETRY_DELAY).toMillis());
@@ -212,7 +213,7 @@ final class ShardRecorder {
         for (long left = MAX_SNAPSHOT_BACKOFF.minus(snapshotBackoff).dividedBy(RETRY_DELAY);
                 left > 0 && !stopped && freeBytes() <= bytes + (1 << 20);
                 left--) {
-            warn("has no room for a snapshot in " + context.archive.folder() + ". Free space on that disk");
+            warn("has no space for a snapshot in " + context.archive.folder() + ". Free up space on that disk");
             Thread.sleep(RETRY_DELAY.toMillis());
         }
     }
@@ -229,9 +230,9 @@ final class ShardRecorder {
         Path folder = context.archive.createSpoolFolder();
         SourceListener listener = new SourceListener() {
             @Override
-            public void onRefused(String reason) {
+            public void onRefused(Message reason) {
                 if (hasSlots.getAsBoolean()) { // otherwise its node may just have joined another shard
-                    warn("receives nothing: " + reason);
+                    warn("is not receiving data: " + reason);
                 }
             }
 
@@ -240,13 +241,14 @@ final class ShardRecorder {
                     Generation generation, @Nullable Generation former, NodeAddress node, String reason) {
                 if (former != null && !former.replicationId().equals(generation.replicationId())) {
                     warn(
-                            "takes a new snapshot, because " + node
-                                    + " has another replication ID. Unless the source has restarted, failed over or been without replicas, check where its address leads");
+                            "is taking a new snapshot, because the replication ID of " + node
+                                    + " has changed. Unless the source has restarted, failed over or had no replicas for a"
+                                    + " while, check which server its address points to");
                 }
             }
 
             @Override
-            public void onPaused(String reason) {
+            public void onPaused(Message reason) {
                 onRefused(reason);
             }
         };
@@ -282,7 +284,7 @@ final class ShardRecorder {
         if (damaged != null && !stopped) { // an interrupt also fails the read
             writer.finish(context.clock.instant());
             runFolder = null;
-            throw new IOException(damaged + " is damaged, so it takes a new snapshot");
+            throw new IOException(damaged + " is damaged; taking a new snapshot");
         }
     }
 
@@ -323,7 +325,7 @@ final class ShardRecorder {
         snapshotOffset = origin.offset();
         endOffset = snapshotOffset;
         runFolder = folder;
-        context.events.accept("A new snapshot is in " + folder);
+        context.events.accept("Saved a new snapshot in " + folder);
         return writer;
     }
 
@@ -443,8 +445,9 @@ final class ShardRecorder {
 
     private void onUnknownCommand() {
         hasUnknownCommand = true;
-        warn("has a command that may be renamed, and that only a server with the same names can restore. It takes a new"
-                + " snapshot. To record such commands under their true names, grant the user +command|info");
+        warn("contains a command that may have been renamed, and can only be restored to a server"
+                + " with the same command names. Taking a new snapshot. To record such commands under"
+                + " their original names, grant the user +command|info");
     }
 
     /**

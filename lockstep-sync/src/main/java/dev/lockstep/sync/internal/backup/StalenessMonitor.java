@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.source.AbandonmentWatcher;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.Objects;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -45,7 +46,7 @@ final class StalenessMonitor implements AutoCloseable {
      */
     boolean update(@Nullable Instant latestRestorable, Instant now) throws InterruptedException {
         String stoppedCopyReason = stoppedCopyDetector.poll(now);
-        String reason = stoppedCopyReason != null ? stoppedCopyReason : abandonment.problem();
+        String reason = stoppedCopyReason != null ? stoppedCopyReason : Objects.toString(abandonment.problem(), null);
         try {
             if (reason != null) {
                 freshSince = null;
@@ -70,7 +71,8 @@ final class StalenessMonitor implements AutoCloseable {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
-            warnings.add("The folder cannot record whether the backup is stale: " + e + ". Check its disk", now);
+            warnings.add("Cannot record in the backup directory whether the backup is stale: " + e
+                    + ". Check the disk", now);
         }
         return true;
     }

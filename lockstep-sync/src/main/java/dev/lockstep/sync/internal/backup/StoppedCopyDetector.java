@@ -124,7 +124,7 @@ final class StoppedCopyDetector implements AutoCloseable {
             return Optional.of(List.of());
         } catch (OperatorNeededException e) {
             if (!refused) {
-                events.accept("The backup cannot check whether its source is a copy whose sync has stopped: "
+                events.accept("Cannot check whether the backup's source is the target of a sync that has stopped: "
                         + e.getMessage());
             }
             lastPollSucceeded = true;
@@ -140,9 +140,9 @@ final class StoppedCopyDetector implements AutoCloseable {
                         ? " --copy-name " + writer.metadataKeys().name()
                         : "")
                 + (writer.member().isOnly() ? "" : " --member " + writer.member());
-        return "the source of the backup is a copy, and its " + command + " has stopped. Start it again."
-                + " If the copy has ended for good, delete the keys that begin with "
-                + writer.metadataKeys().prefix() + " there";
+        return "the source of the backup is a copy, and its " + command
+                + " has stopped. Start it again. If the copy has ended permanently, delete the keys with"
+                + " the prefix " + writer.metadataKeys().prefix() + " on that server";
     }
 
     /** Whether a lease was missing at the last poll, however briefly. */

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.copier;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.topology.Message;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -63,8 +64,8 @@ public abstract class CopyThread {
                     runSession();
                 } catch (RetryLaterException e) {
                     if (!stopped) { // the stop itself may have caused the failure
-                        LOG.info("{}: {}; going on soon", this, e.getMessage());
-                        reportTransientFailure(String.valueOf(e.getMessage()));
+                        LOG.info("{}: {}; retrying shortly", this, e.getMessage());
+                        reportTransientFailure(Message.from(e));
                     }
                 }
                 backoffMillis = progressCounter() > progressBefore ? INITIAL_BACKOFF_MILLIS : backoffMillis;
@@ -77,9 +78,10 @@ public abstract class CopyThread {
             onExit(e);
         } catch (Error e) { // such as OutOfMemoryError: a waiting caller must learn of it
             String advice = e instanceof OutOfMemoryError
-                    ? ". Start again with a larger heap, such as JDK_JAVA_OPTIONS=-Xmx1g; the copy goes on where it was"
+                    ? ". Restart with a larger heap, such as JDK_JAVA_OPTIONS=-Xmx1g; the copy resumes where"
+                            + " it stopped"
                     : "";
-            onExit(new OperatorNeededException(subject + " cannot be copied any further: " + e + advice, e));
+            onExit(new OperatorNeededException(subject + " can no longer be copied: " + e + advice, e));
             throw e;
         } finally {
             LOG.debug("{} has ended, {}", this, stopped ? "on request" : "after a failure");
@@ -100,7 +102,7 @@ public abstract class CopyThread {
     }
 
     /** Reports a failure after which the copy tries again. */
-    public final void reportTransientFailure(String reason) {
+    public final void reportTransientFailure(Message reason) {
         transientFailureCount.incrementAndGet();
         shardProgress().forEach(shard -> shard.onTransientFailure(reason));
     }

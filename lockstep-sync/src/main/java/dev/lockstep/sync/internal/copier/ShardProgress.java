@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.copier;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.source.PrimaryTimeline;
+import dev.lockstep.topology.Message;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.function.Function;
@@ -51,7 +52,7 @@ public final class ShardProgress {
     private long units;
 
     private long lagMillis;
-    private String problem = "";
+    private Message problem = Message.EMPTY;
 
     /**
      * When the oldest unapplied write arrived; null if there is none. A time is stored so that the reported lag keeps growing while the
@@ -68,7 +69,7 @@ public final class ShardProgress {
     private long maxLiveLagMillis = Long.MAX_VALUE;
 
     /** The problem last reported to the listener. Cleared when the copy advances. */
-    private String reportedProblem = "";
+    private Message reportedProblem = Message.EMPTY;
 
     private boolean reportedEmptySource;
     private long lastSessionUnits;
@@ -110,7 +111,7 @@ public final class ShardProgress {
             if (next == SyncProgress.Phase.FULL_COPY) {
                 arrivalSamples.clear(); // the stream after a new snapshot may have lower offsets
             }
-            problem = "";
+            problem = Message.EMPTY;
             reportedEmptySource = false;
         }
         if (changed) {
@@ -172,7 +173,7 @@ public final class ShardProgress {
         snapshotBytes = bytes;
         snapshotTotal = total;
         keys = copiedKeys;
-        problem = "";
+        problem = Message.EMPTY;
     }
 
     /**
@@ -196,7 +197,7 @@ public final class ShardProgress {
         long lagNanos = processedOffset >= endOffset || arrivalSamples.isEmpty()
                 ? 0
                 : nowNanos - arrivalSamples.peek().timeNanos();
-        reportedProblem = consistentOffset > appliedOffset ? "" : reportedProblem;
+        reportedProblem = consistentOffset > appliedOffset ? Message.EMPTY : reportedProblem;
         units += sessionUnits < lastSessionUnits
                 ? sessionUnits
                 : sessionUnits - lastSessionUnits; // a new session counts from 0
@@ -229,7 +230,7 @@ public final class ShardProgress {
 
     /** Called when a key-by-key copy makes progress, so that the next problem is reported even if it repeats the last one. */
     public synchronized void clearReportedProblem() {
-        reportedProblem = "";
+        reportedProblem = Message.EMPTY;
     }
 
     /**
@@ -247,6 +248,8 @@ public final class ShardProgress {
                 totalBytes,
                 units,
                 waitedMillis,
+                problem.toString(),
+                false,
                 problem);
     }
 
@@ -255,11 +258,11 @@ public final class ShardProgress {
         writtenOffset = endOffset;
         lagMillis = lagNanos / NANOS_PER_MILLI;
         behindSinceNanos = consistentOffset >= endOffset && lagNanos == 0 ? null : (Long) (nowNanos - lagNanos);
-        problem = "";
+        problem = Message.EMPTY;
     }
 
     /** Reports a failure after which the copy tries again. */
-    void onTransientFailure(String reason) {
+    void onTransientFailure(Message reason) {
         boolean changed;
         synchronized (this) {
             changed = !reason.equals(reportedProblem);
@@ -267,7 +270,7 @@ public final class ShardProgress {
             problem = reason;
         }
         if (changed) {
-            events.notifyListener(listener -> listener.hindered(shard, reason));
+            events.notifyListener(listener -> listener.hindered(shard, reason.toString()));
         }
     }
 
@@ -314,7 +317,7 @@ public final class ShardProgress {
     }
 
     public SyncProgress.Lane toLane() {
-        return toLane(0, phase -> "", "");
+        return toLane(0, phase -> Message.EMPTY, Message.EMPTY);
     }
 
     /**
@@ -323,9 +326,10 @@ public final class ShardProgress {
      * @param delayReason why a copy that is catching up is not live yet; shown unless it is stalled
      */
     public synchronized SyncProgress.Lane toLane(
-            long sourceOffset, Function<SyncProgress.Phase, String> externalProblem, String delayReason) {
-        String stallReason = problem.isEmpty() ? externalProblem.apply(phase) : problem;
+            long sourceOffset, Function<SyncProgress.Phase, Message> externalProblem, Message delayReason) {
+        Message stallReason = problem.isEmpty() ? externalProblem.apply(phase) : problem;
         boolean isOnlyDelayed = stallReason.isEmpty() && phase == SyncProgress.Phase.CATCH_UP && !delayReason.isEmpty();
+        Message shown = isOnlyDelayed ? delayReason : stallReason;
         long endOffset = followsStream(phase) ? Math.max(writtenOffset, sourceOffset) : writtenOffset;
         // A primary that cannot be reached may still take writes.
         long unknownMillis = followsStream(phase) && !stallReason.isEmpty() ? timeline.silenceMillis() : 0;
@@ -339,8 +343,9 @@ public final class ShardProgress {
                 endOffset,
                 units,
                 Math.max(currentLagMillis(), unknownMillis > PrimaryTimeline.OVERDUE_MILLIS ? unknownMillis : 0),
-                isOnlyDelayed ? delayReason : stallReason,
-                isOnlyDelayed);
+                shown.toString(),
+                isOnlyDelayed,
+                shown);
     }
 
     private long millisSince(long nanos) {

@@ -29,14 +29,14 @@ final class AddressMoveGuard {
                     .filter(info -> "master".equals(info.field("role")))
                     .isPresent()) {
                 throw new SyncException(
-                        currentPrimary.address() + " of the " + label + " leads to another primary than the one that"
-                                + " the copy uses. Do not switch the application. Restart sync, so that it follows the address,"
-                                + " and cut over again");
+                        "The " + label + " address " + currentPrimary.address()
+                                + " now points to a different primary than the one the copy uses. Do not switch the"
+                                + " application. Restart sync to follow the address, and cut over again");
             }
         } catch (RetryLaterException e) {
             throw new SyncException(
-                    "It could not be checked where the address of the " + label + " leads: " + e.getMessage()
-                            + ". The source takes writes again; start the cut-over again",
+                    "Cannot check which server the " + label + " address points to: " + e.getMessage()
+                            + ". The source accepts writes again; start the cut-over again",
                     e);
         }
     }

@@ -74,7 +74,7 @@ final class CutOverComparison implements AutoCloseable {
             return false;
         }
         attempts++;
-        progress.accept("Comparing while writes go on ...");
+        progress.accept("Comparing source and target while writes continue ...");
         started.compareAll();
         copy.awaitInSync(progress);
         return true;
@@ -123,7 +123,7 @@ final class CutOverComparison implements AutoCloseable {
             throws InterruptedException {
         Step next = CutOverDecision.afterEarlyComparison(stopMode, attempts, mayBeEqual, invalidationReason);
         if (next == Step.COMPARE_EARLY) {
-            progress.accept("The comparison begins again, because " + invalidationReason + ".");
+            progress.accept("Restarting the comparison, because " + invalidationReason + ".");
             closeComparison();
             copy.awaitInSync(progress);
         }
@@ -156,8 +156,8 @@ final class CutOverComparison implements AutoCloseable {
                     + " key is compared after the writers have stopped. The application is down for that long.";
         }
         return copier instanceof KeywiseCopier keywise && !keywise.seesAllChanges()
-                ? "The source does not show that it reports every change, so every key is read once more after the"
-                        + " writers have stopped. The application is down for that long."
+                ? "Cannot confirm that the source reports every change, so every key is read again after"
+                        + " the writers have stopped. The application is down for that long."
                 : null;
     }
 
@@ -188,7 +188,7 @@ final class CutOverComparison implements AutoCloseable {
         if (copier instanceof KeywiseCopier) {
             return keywiseCatchUp.isDone() && !keywiseCatchUp.isCompletedExceptionally()
                     ? null
-                    : "Keys still waited to be copied";
+                    : "Keys were still waiting to be copied";
         }
         return CutOverDecision.describeBacklog(filterOwnShards(positions), copier.progress());
     }

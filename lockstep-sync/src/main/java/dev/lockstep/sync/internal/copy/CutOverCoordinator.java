@@ -200,8 +200,8 @@ final class CutOverCoordinator implements CutOverTask {
         failoverGuard.requireNoFailover();
         progress.accept(
                 pause.usesClientPause()
-                        ? "Pausing writes at all primaries of the source ..."
-                        : "Checking that nobody writes to the source ...");
+                        ? "Pausing writes on all source primaries ..."
+                        : "Checking that no client writes to the source ...");
         if (stopMode == WriteStopMode.STOPPED) {
             startWriteMonitor();
         }
@@ -228,8 +228,8 @@ final class CutOverCoordinator implements CutOverTask {
         if (positions.isEmpty()) {
             connect();
         } else if (writeMonitor.activity().hasWritesSince(activityAtStop)) {
-            progress.accept("A client has written to " + writeMonitor.activity().writtenPrimary()
-                    + " of the source again. Waiting until" + " all writers have stopped ...");
+            progress.accept("A client has written to source node " + writeMonitor.activity().writtenPrimary()
+                    + " again. Waiting until all writers have stopped ...");
         }
         comparison.cancelCatchUp();
         positions = List.of();
@@ -283,7 +283,7 @@ final class CutOverCoordinator implements CutOverTask {
 
     private Step compare() throws InterruptedException {
         handOver.awaitReplicas();
-        progress.accept("The target holds all that was acknowledged. Comparing"
+        progress.accept("The target has all acknowledged writes. Comparing"
                 + (comparison.baseline() == null ? "" : " the rest") + " ...");
         if (stopMode == WriteStopMode.ASK) {
             return compareUnpaused();
@@ -341,7 +341,7 @@ final class CutOverCoordinator implements CutOverTask {
         copy.stopCopier();
         copier.throwIfFailed();
         if (!followers.awaitAcks(this::checkPause)) {
-            throw new IllegalStateException("A member has stopped with a share that is not equal");
+            throw new IllegalStateException("A sync process (member) stopped although its keys differ between source and target");
         }
         if (stopMode != WriteStopMode.ASK) {
             pause.renewAndVerify();
@@ -404,7 +404,7 @@ final class CutOverCoordinator implements CutOverTask {
     }
 
     private static SyncException monitoringFailed(@Nullable String reason) {
-        return new SyncException("The source's writes could not be counted: " + reason + ". Try again");
+        return new SyncException("Cannot count the writes on the source: " + reason + ". Try again");
     }
 
     /** Ends the comparison, and removes the metadata keys that {@link #handOverTarget} has left in the target. */

@@ -90,10 +90,11 @@ final class CutOverDecision {
         }
         if (attempt == MAX_COMPARISON_ATTEMPTS) {
             throw new SyncException(
-                    "The comparison began " + MAX_COMPARISON_ATTEMPTS + " times, and each time lost track of"
-                            + " the keys that changed; last because " + invalidationReason
-                            + ". No write was paused, and the copy is"
-                            + " unchanged. Try again, or add --compare-paused to compare everything while writes are paused");
+                    "The comparison was started " + MAX_COMPARISON_ATTEMPTS
+                            + " times, and lost track of changed keys each time, most recently because "
+                            + invalidationReason
+                            + ". Writes were not paused, and the copy is unchanged. Try again, or add"
+                            + " --compare-paused to compare everything while writes are paused");
         }
         return Step.COMPARE_EARLY;
     }
@@ -111,8 +112,8 @@ final class CutOverDecision {
     }
 
     private static SyncException primaryReplaced() {
-        return new SyncException("A primary of the source was replaced while the two were compared. The source"
-                + " takes writes again, and the copy is unchanged; start the cut-over again");
+        return new SyncException("A source primary was replaced during the comparison. The source accepts writes again,"
+                + " and the copy is unchanged; start the cut-over again");
     }
 
     /** Describes what a PSYNC copy has yet to apply to reach these positions; null if it has caught up. */
@@ -126,7 +127,8 @@ final class CutOverDecision {
                 return "The copy of shard " + paused.shard() + " was not live";
             }
             if (copy.applied() < paused.offset()) {
-                return "The target still lacked " + (paused.offset() - copy.applied()) + " bytes of shard "
+                long bytes = paused.offset() - copy.applied();
+                return "The target was still " + bytes + (bytes == 1 ? " byte" : " bytes") + " behind shard "
                         + paused.shard();
             }
         }
@@ -146,8 +148,8 @@ final class CutOverDecision {
         }
         if (pauses && waited.compareTo(CATCH_UP_TIMEOUT) > 0) {
             throw new SyncException(backlog + " " + CATCH_UP_TIMEOUT.toSeconds()
-                    + " s after writes were paused. The source takes writes again, and the copy is"
-                    + " unchanged; try again when it lags less");
+                    + " s after writes were paused. The source accepts writes again, and the copy is"
+                    + " unchanged; try again when the replication lag is lower");
         }
         return step;
     }
@@ -177,13 +179,14 @@ final class CutOverDecision {
         requireNoFailure(hadFailure);
         if (backlog != null) {
             throw new SyncException(
-                    "The copy ended before the cut-over was done. The source takes writes again; start it again");
+                    "The copy ended before the cut-over completed. The source accepts writes again; start"
+                            + " it again");
         }
         if (stopMode == WriteStopMode.ASK && writtenPrimary != null) {
             throw new SyncException(
-                    "A client has written to " + writtenPrimary + " of the source just as the copy ended;"
-                            + " expected that all writers had stopped. Do not switch to the target. Start the copy again, and"
-                            + " then the cut-over");
+                    "A client wrote to source node " + writtenPrimary
+                            + " just as the copy ended, but all writers must be stopped. Do not switch to the"
+                            + " target. Restart the copy, and then the cut-over");
         }
         requireNoWrite(writtenPrimary);
         return Step.HAND_OVER;
@@ -193,26 +196,27 @@ final class CutOverDecision {
     static void afterUnpausedHandOver(@Nullable String writtenPrimary) {
         if (writtenPrimary != null) {
             throw new SyncException(
-                    "A client has written to " + writtenPrimary + " of the source while the target was handed"
-                            + " over; expected that all writers had stopped. The target lacks that write, and is not a copy any"
-                            + " more. Do not switch to it. Stop that client, and copy again");
+                    "A client wrote to source node " + writtenPrimary
+                            + " while the target was being handed over, but all writers must be stopped. The target"
+                            + " is missing that write, and is no longer being synced. Do not switch to it. Stop that"
+                            + " client, and copy again");
         }
     }
 
     private static void requireNoWrite(@Nullable String writtenPrimary) {
         if (writtenPrimary != null) {
-            throw new SyncException("A client has written to " + writtenPrimary + " of the source during the cut-over;"
-                    + " expected no write (--writes-stopped). The copy is unchanged. Stop all writers, and start"
-                    + " the cut-over again");
+            throw new SyncException("A client wrote to source node " + writtenPrimary
+                    + " during the cut-over, despite --writes-stopped. The copy is unchanged. Stop all"
+                    + " writers, and start the cut-over again");
         }
     }
 
     private static void requireNoFailure(boolean hadFailure) {
         if (hadFailure) {
             throw new SyncException(
-                    "The target was lost for a moment while it was compared, or something else hindered the"
-                            + " copy; expected that nothing did. The source takes writes again; see that the servers of the target"
-                            + " keep running, and start again");
+                    "The comparison was interrupted by a brief loss of the target or another transient"
+                            + " failure of the copy. The source accepts writes again; make sure that the target"
+                            + " servers are stable, and try again");
         }
     }
 }

@@ -83,7 +83,7 @@ final class CutOverFollowers implements AutoCloseable {
     }
 
     private static SyncException abortedBy(Follower follower, String reason) {
-        return new SyncException("The cut-over is called off by member " + follower.member + ". " + reason);
+        return new SyncException("The cut-over was cancelled by member " + follower.member + ". " + reason);
     }
 
     /**
@@ -201,7 +201,7 @@ final class CutOverFollowers implements AutoCloseable {
                 // ended.
                 sender.send(Long.toHexString(context.newCopyId()), options);
             } catch (InterruptedException e) {
-                failure = "Its order was withdrawn";
+                failure = "Its cut-over request was withdrawn";
             } catch (RuntimeException e) {
                 failure = String.valueOf(e.getMessage());
             }
@@ -233,12 +233,13 @@ final class CutOverFollowers implements AutoCloseable {
             if (sender.isUnresponsive()) {
                 throw abortedBy(
                         this,
-                        "It has died, hangs, or cannot reach the target. The source takes writes again; give the order"
-                                + " again when all members run");
+                        "That sync process has crashed, is hung, or cannot reach the target. The source"
+                                + " accepts writes again; retry the cut-over when all members are running");
             }
             if (sender.latestAck() == null) {
                 throw abortedBy(
-                        this, "It has begun its comparison again. The source takes writes again; give the order again");
+                        this, "That sync process has restarted its comparison. The source accepts writes again;"
+                                + " retry the cut-over");
             }
         }
     }

@@ -144,8 +144,9 @@ final class CutOverMailbox implements AutoCloseable {
             return parser.apply(fields);
         } catch (IOException | RuntimeException e) {
             throw new OperatorNeededException(
-                    "The target's key " + key + " cannot be read. Give the order with the release of Lockstep that"
-                            + " makes the copy; if you did, delete that key",
+                    "Cannot parse the key " + key
+                            + " on the target. Request the cut-over with the same Lockstep version that runs the"
+                            + " sync; if you already did, delete that key",
                     e);
         }
     }

@@ -25,7 +25,7 @@ final class CutOverProgress {
     private static String describeState(SyncProgress.Lane shard) {
         return switch (shard.phase()) {
             case CONNECTING -> "is connecting";
-            case FULL_COPY -> String.format(Locale.ROOT, "has copied %,d keys of its full copy", shard.keys());
+            case FULL_COPY -> String.format(Locale.ROOT, "is in its full copy (keys copied: %,d)", shard.keys());
             case CATCH_UP, LIVE -> String.format(Locale.ROOT, "lags by %.1f s", shard.lagMillis() / 1000.0);
         };
     }

@@ -77,8 +77,8 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
             return new OrderedCutOver(sourceUri(), outcome, merge(results));
         } catch (TopologyException e) {
             throw new SyncException(
-                    "The two could not be compared: " + e.getMessage()
-                            + ". The source takes writes again, and the copy is unchanged",
+                    "Cannot compare source and target: " + e.getMessage()
+                            + ". The source accepts writes again, and the copy is unchanged",
                     e);
         }
     }
@@ -116,7 +116,7 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
     /** Merges the comparison results of several members. */
     static VerifyResult merge(List<VerifyResult> results) {
         if (results.isEmpty()) {
-            throw new IllegalStateException("A cut-over has ended without a comparison");
+            throw new IllegalStateException("The cut-over ended without a comparison");
         }
         return new VerifyResult(
                 total(results, VerifyResult::keys),

@@ -192,15 +192,15 @@ final class CutOverRequestReceiver implements AutoCloseable {
                     instruction = current.instruction();
                 }
                 if (current.isCancelled()) {
-                    cancel(worker, "the order was withdrawn");
+                    cancel(worker, "the request was withdrawn");
                 }
             } else if (context.nowNanos() - lastSeenNanos < MISSING_REQUEST_TIMEOUT.toNanos()) {
                 return lastSeenNanos;
             } else {
                 cancel(
                         worker,
-                        (isFollower() ? "member 0" : "the command that gave the order")
-                                + " has died, hangs, or cannot reach the target");
+                        (isFollower() ? "member 0" : "the command that requested it")
+                                + " has crashed, is hung, or cannot reach the target");
             }
         } catch (RetryLaterException | OperatorNeededException e) {
             onMailboxFailure(e); // no timeout: the sender cannot renew its request either
@@ -235,7 +235,7 @@ final class CutOverRequestReceiver implements AutoCloseable {
             } catch (RetryLaterException | OperatorNeededException e) {
                 onMailboxFailure(e);
                 if (context.nowNanos() - startNanos > FINAL_STATUS_TIMEOUT.toNanos()) {
-                    LOG.warn("The command that gave the order cannot be told how it has ended: {}", e.getMessage());
+                    LOG.warn("Cannot report the result to the command that requested the cut-over: {}", e.getMessage());
                     return;
                 }
                 Thread.sleep(ACTIVE_POLL_MILLIS);
@@ -257,9 +257,9 @@ final class CutOverRequestReceiver implements AutoCloseable {
                 notifySafely(listener::stopTheWriters);
             }
         };
-        String failure = "The cut-over has ended with an error; see the output of sync";
+        String failure = "The cut-over failed; see the output of sync";
         try {
-            forwardingListener.step("The " + request.recipient() + " has taken the order to cut over.");
+            forwardingListener.step("The " + request.recipient() + " has accepted the cut-over request.");
             OrderedCutOver result =
                     handler.cutOver(request.options(), forwardingListener, this::awaitRenewedRequest, new Leader() {
                         @Override
@@ -273,8 +273,8 @@ final class CutOverRequestReceiver implements AutoCloseable {
                         }
                     });
             if (!result.cutOver().done()) {
-                notifySafely(() -> listener.step("No cut-over: the comparison's verdict is "
-                        + result.verification().verdict() + ". The copy goes on."));
+                notifySafely(() -> listener.step("No cut-over: the comparison result is "
+                        + result.verification().verdict() + ". The copy continues."));
             }
             updateStatus(current -> current.withResult(result));
         } catch (InterruptedException | RuntimeException e) {
@@ -292,12 +292,12 @@ final class CutOverRequestReceiver implements AutoCloseable {
         if (cancelReason != null
                 && (failure instanceof InterruptedException || failure.getCause() instanceof InterruptedException)) {
             return isFollower()
-                    ? "This member has left the cut-over, because " + cancelReason
-                    : "The cut-over is called off, because " + cancelReason
+                    ? "This sync process (member) has left the cut-over, because " + cancelReason
+                    : "The cut-over was cancelled, because " + cancelReason
                             + ". The application may write to the source";
         }
         if (!(failure instanceof SyncException)) {
-            LOG.warn("A cut-over has failed", failure);
+            LOG.warn("The cut-over failed", failure);
         }
         return String.valueOf(failure.getMessage());
     }
@@ -325,7 +325,7 @@ final class CutOverRequestReceiver implements AutoCloseable {
         try {
             event.run();
         } catch (RuntimeException e) {
-            LOG.warn("The listener of a cut-over has thrown an exception", e);
+            LOG.warn("A cut-over listener threw an exception", e);
         }
     }
 
@@ -340,7 +340,7 @@ final class CutOverRequestReceiver implements AutoCloseable {
         mailbox.close();
         String text = String.valueOf(problem.getMessage());
         if (problem instanceof OperatorNeededException && !text.equals(lastProblem)) {
-            LOG.warn("This copy cannot take an order to cut over: {}", text);
+            LOG.warn("This sync cannot accept cut-over requests: {}", text);
             lastProblem = text;
         }
     }

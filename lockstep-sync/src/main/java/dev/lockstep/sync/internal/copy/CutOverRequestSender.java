@@ -103,14 +103,14 @@ public final class CutOverRequestSender implements AutoCloseable {
         try {
             request = new CutOverRequest(id, findRecipientProcess(), options, false, instruction);
         } catch (RetryLaterException e) {
-            throw new SyncException("The order could not be given: " + e.getMessage() + ". Try again", e);
+            throw new SyncException("Cannot send the cut-over request: " + e.getMessage() + ". Try again", e);
         }
         timeoutStartNanos = nanoClock.getAsLong();
         lastRenewalNanos = timeoutStartNanos - RENEW_INTERVAL.toNanos();
         CutOverStatus finalStatus = awaitFinalStatus();
         OrderedCutOver result = finalStatus.result();
         if (isInterrupted && (result == null || !result.cutOver().done())) {
-            listener.step(finalStatus.failure() == null ? "The cut-over was called off." : finalStatus.failure() + ".");
+            listener.step(finalStatus.failure() == null ? "The cut-over was cancelled." : finalStatus.failure() + ".");
             throw new InterruptedException();
         }
         if (result == null) {
@@ -163,16 +163,16 @@ public final class CutOverRequestSender implements AutoCloseable {
         Optional<CutOverMark> mark = readCutOverMark();
         List<String> otherCopies = CopyRegistry.read(mailbox.connection()).otherNames(metadataKeys);
         String nameClause = metadataKeys.isNamed() ? " under the name '" + metadataKeys.name() + "'" : "";
-        String problem = "No sync copies to this target"
+        String problem = "No sync is copying to this target"
                 + (metadataKeys.isNamed() || otherCopies.isEmpty() ? nameClause : " without a name");
         if (mark.isPresent()) {
-            throw new SyncException(problem + ": a cut-over has ended the copy already, at "
-                    + mark.get().time());
+            throw new SyncException(problem + ": a cut-over already ended the copy at " + mark.get().time());
         }
         if (!otherCopies.isEmpty()) {
-            throw new SyncException(problem + ". It has the copies " + otherCopies + "; choose one with --copy-name");
+            throw new SyncException(problem + ". The target has the named copies " + otherCopies
+                    + "; choose one with --copy-name");
         }
-        throw new SyncException(problem + ". Start sync, leave it running, and give the order again with the same --to"
+        throw new SyncException(problem + ". Start sync, leave it running, and retry the cut-over with the same --to"
                 + (metadataKeys.isNamed() ? " and --copy-name" : "") + ". If the source is gone, add --source-lost");
     }
 
@@ -185,8 +185,9 @@ public final class CutOverRequestSender implements AutoCloseable {
     private String requireLeaseOwner(Member member) throws RetryLaterException, InterruptedException {
         String owner = readLeaseOwner(member);
         if (owner == null) {
-            throw new SyncException("Member " + member + " of the copy does not run, and a cut-over needs all"
-                    + " members. No write was paused. Start it, and give the order again");
+            throw new SyncException("Sync process (member) " + member
+                    + " is not running, and a cut-over requires all members. Writes were not paused. Start"
+                    + " it, and retry the cut-over");
         }
         return owner;
     }
@@ -210,7 +211,7 @@ public final class CutOverRequestSender implements AutoCloseable {
                 isReachable = true;
             } catch (InterruptedException e) {
                 isInterrupted = true;
-                listener.step("Calling the cut-over off ...");
+                listener.step("Cancelling the cut-over ...");
                 cancel();
             } catch (RetryLaterException e) {
                 mailbox.close();
@@ -221,8 +222,8 @@ public final class CutOverRequestSender implements AutoCloseable {
                 timeoutStartNanos = nanoClock.getAsLong();
                 if (hasElapsed(TARGET_OUTAGE_TIMEOUT, lastContactNanos)) {
                     throw new SyncException(
-                            "The target has not answered for a minute: " + e.getMessage() + ". Do not switch the"
-                                    + " application. The output of sync says how the cut-over has ended",
+                            "The target has not responded for a minute: " + e.getMessage()
+                                    + ". Do not switch the application. See the output of sync for the result of the cut-over",
                             e);
                 }
             }
@@ -257,7 +258,8 @@ public final class CutOverRequestSender implements AutoCloseable {
             }
             if (isUnresponsive() && !wasUnresponsive) {
                 listener.step("The " + request.recipient() + " has not reported for " + UNRESPONSIVE_AFTER.toSeconds()
-                        + " s. If it has died or hangs, a pause of the source ends within 10 s. Do not switch yet.");
+                        + " s. If it has crashed or is hung, any write pause on the source ends within 10 s. Do"
+                        + " not switch yet.");
             }
             wasUnresponsive = isUnresponsive();
             if (recipient.index() > 0
@@ -288,8 +290,9 @@ public final class CutOverRequestSender implements AutoCloseable {
         request = owner == null ? request : request.withRecipient(owner); // a restarted sync may have taken over
         request = request.withInstruction(instruction);
         if (!mailbox.putRequest(request) && !isAccepted) {
-            throw new SyncException("Another order to cut over is under way. Follow it where it was given, or end it"
-                    + " there with Ctrl-C. If that command has died, its order ends within 10 s");
+            throw new SyncException("Another cut-over request is in progress. Follow it in the command that sent it, or"
+                    + " cancel it there with Ctrl-C. If that command has crashed, its request expires within"
+                    + " 10 s");
         }
         lastRenewalNanos = nanoClock.getAsLong();
     }
@@ -326,9 +329,10 @@ public final class CutOverRequestSender implements AutoCloseable {
         }
         CutOver reported = result.cutOver();
         if (age.compareTo(reported.held()) >= 0) {
-            return status.withFailure("The cut-over was done " + age.toSeconds() + " s ago, but this command learns of"
-                    + " it only now, and the source's pause has ended. Do not switch the application unless verify"
-                    + " finds both sides equal. Else start sync again, which says how to go on");
+            return status.withFailure("The cut-over completed " + age.toSeconds()
+                    + " s ago, but this command only received the result now, and the write pause on the"
+                    + " source has ended. Do not switch the application unless verify finds both sides"
+                    + " equal. Otherwise restart sync, which prints the next steps");
         }
         CutOver adjusted = new CutOver(
                 reported.done(), reported.paused().plus(age), reported.held().minus(age));
@@ -337,22 +341,24 @@ public final class CutOverRequestSender implements AutoCloseable {
 
     private String notAcceptedMessage() {
         return isInterrupted
-                ? "The copy had not taken the order yet, and goes on"
-                : "The " + request.recipient() + " holds the target, but has not taken the order within "
+                ? "Sync had not accepted the request yet, and keeps running"
+                : "The " + request.recipient()
+                        + " holds the lease on the target, but did not accept the cut-over request within "
                         + ACCEPT_TIMEOUT.toSeconds()
-                        + " s. Nothing has changed. If it is starting, or has just died, try"
-                        + " again when sync runs. A sync with --cut-over or --until-caught-up takes no orders, nor does"
-                        + " an earlier release, or a program that does not call Sync.acceptOrders";
+                        + " s. Nothing has changed. If it is starting or has just crashed, try again when sync"
+                        + " is running. Requests are not accepted by a sync with --cut-over or"
+                        + " --until-caught-up, by older versions, or by programs that do not call Sync.acceptOrders";
     }
 
     private String missingStatusMessage() throws RetryLaterException, InterruptedException {
         boolean isMarked = readCutOverMark().isPresent();
-        return "The " + request.recipient() + " has stopped reporting on the cut-over: it has died, hangs, or cannot"
-                + " reach the target. Do not switch the application. "
+        return "The " + request.recipient()
+                + " has stopped reporting on the cut-over: it has crashed, is hung, or cannot reach the"
+                + " target. Do not switch the application. "
                 + (isMarked
-                        ? "It had compared both sides and ended the copy, but the source may have taken writes since."
-                                + " Start sync again, which says how to go on"
-                        : "The source takes writes again. Give the order again when sync runs");
+                        ? "It had compared both sides and ended the copy, but the source may have accepted"
+                                + " writes since. Restart sync, which prints the next steps"
+                        : "The source accepts writes again. Retry the cut-over when sync is running");
     }
 
     private boolean hasElapsed(Duration duration, long startNanos) {

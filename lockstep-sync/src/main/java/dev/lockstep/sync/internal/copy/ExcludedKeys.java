@@ -32,9 +32,10 @@ final class ExcludedKeys implements TargetKeyScan.PageHandler {
         TargetKeyScan.of(primaries, SlotSets.all(), previousSelection, keys).run();
         if (keys.example != null) {
             context.warnings()
-                    .accept("The new --exclude covers " + keys.count + " of the keys that the target has, such as the "
-                            + keys.example + ". Sync no longer changes or removes them. Delete them there if the"
-                            + " application must not see their old values");
+                    .accept("The new --exclude matches " + keys.count + " of the keys on the target, such as the "
+                            + keys.example
+                            + ". Sync no longer updates or deletes them. Delete them from the target if the"
+                            + " application must not see stale values");
         }
     }
 

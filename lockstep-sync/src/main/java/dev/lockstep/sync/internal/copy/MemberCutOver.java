@@ -108,7 +108,7 @@ final class MemberCutOver implements CutOverTask {
                     && instruction.kind() == MemberInstruction.Kind.COMPARE
                     && stopMode == WriteStopMode.PAUSE) {
                 throw new SyncException(
-                        "The comparison is void, because " + invalidationReason + ". Give the order again");
+                        "The comparison is no longer valid, because " + invalidationReason + ". Retry the cut-over");
             }
             if (invalidationReason != null) {
                 leader.acknowledge(null);
@@ -182,7 +182,7 @@ final class MemberCutOver implements CutOverTask {
         awaitCatchUp(instruction, positions);
         // STOP is valid only if this member has acknowledged the COMPARE right before it.
         if (ackedSequence != instruction.sequence() - 1 || comparison.invalidationReason() != null) {
-            throw new SyncException("A failure has made the comparison void. Give the order again");
+            throw new SyncException("A failure invalidated the comparison. Retry the cut-over");
         }
         // Abort if a managed service has pointed its address to a new primary.
         AddressMoveGuard.requireNotMoved(copy.source(), "source");

@@ -105,11 +105,11 @@ final class QuietPeriodTracker {
 
         /** What was seen, for the user. */
         String describe() {
-            return "Nobody has written to the source for " + formatSeconds(quietFor)
+            return "No writes on the source for " + formatSeconds(quietFor)
                     + (writeSamples == 0
-                            ? ", which is as long as it was watched."
-                            : ". In the " + formatSeconds(observedBefore)
-                                    + " before, the longest gap between writes was " + formatSeconds(longestGap) + ".");
+                            ? ", which is the whole observation period."
+                            : ". In the preceding " + formatSeconds(observedBefore)
+                                    + ", the longest gap between writes was " + formatSeconds(longestGap) + ".");
         }
     }
 

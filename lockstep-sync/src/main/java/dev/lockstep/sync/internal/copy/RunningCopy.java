@@ -238,7 +238,7 @@ public final class RunningCopy implements AutoCloseable {
             progressAtStop = null;
             return true;
         } catch (RetryLaterException | InterruptedException | RuntimeException e) {
-            LOG.warn("The copy cannot go on after the cut-over: {}", e.getMessage());
+            LOG.warn("Cannot resume the copy after the cut-over: {}", e.getMessage());
             return false;
         }
     }
@@ -277,8 +277,9 @@ public final class RunningCopy implements AutoCloseable {
      */
     public CutOver cutOver(Duration hold, Proof proof, Consumer<String> progressLines) throws InterruptedException {
         if (!context.options().member.isOnly()) {
-            throw new SyncException("Member " + context.options().member + " cannot cut over by itself. Let all members"
-                    + " accept orders, and give them one with CutOverOrder or lockstep cut-over");
+            throw new SyncException("Sync process (member) " + context.options().member
+                    + " cannot cut over on its own. Let all members accept cut-over requests, and send one"
+                    + " with CutOverOrder or lockstep cut-over");
         }
         WriteStopMode stopMode = context.options().writesStopped ? WriteStopMode.STOPPED : WriteStopMode.PAUSE;
         // The last two arguments: no forced full comparison during the pause, and no minimum time without writes.
@@ -308,7 +309,7 @@ public final class RunningCopy implements AutoCloseable {
     /** Runs a cut-over. If that fails, the copy goes on if it can. */
     CutOver runCutOver(CutOverTask task, TargetHandOver handOver) throws InterruptedException {
         if (!isCuttingOver.compareAndSet(false, true)) {
-            throw new SyncException("Another cut-over of this copy is under way, or done");
+            throw new SyncException("Another cut-over of this copy is in progress or has completed");
         }
         boolean done = false;
         try {
@@ -342,7 +343,7 @@ public final class RunningCopy implements AutoCloseable {
     public synchronized void acceptCutOverRequests(
             Function<Consumer<VerifyResult>, Proof> proofFactory, CutOverListener listener) {
         if (requestReceiver != null) {
-            throw new IllegalStateException("This copy accepts orders already");
+            throw new IllegalStateException("This sync already accepts cut-over requests");
         }
         CutOverRequestReceiver receiver =
                 new CutOverRequestReceiver(new CutOverRequestHandler(this, proofFactory), context, listener);
@@ -354,7 +355,7 @@ public final class RunningCopy implements AutoCloseable {
     public Optional<OrderedCutOver> awaitRequestedCutOver(Duration timeout) throws InterruptedException {
         CutOverRequestReceiver receiver = requestReceiver;
         if (receiver == null) {
-            throw new IllegalStateException("This copy accepts no orders; call acceptOrders first");
+            throw new IllegalStateException("This sync does not accept cut-over requests; call acceptOrders first");
         }
         long deadlineNanos = context.nowNanos() + timeout.toNanos();
         while (!receiver.completion().isDone()) {
@@ -408,7 +409,8 @@ public final class RunningCopy implements AutoCloseable {
             }
         } catch (RetryLaterException | OperatorNeededException e) {
             LOG.warn(
-                    "The end of the copy could not be recorded, so a backup of the target will report it as stopped: {}",
+                    "Cannot record the end of the copy, so a backup of the target will report the sync as"
+                            + " stopped: {}",
                     e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -76,21 +76,22 @@ final class SentinelFailoverGuard implements AutoCloseable {
                 if ("master".equals(reply.info().field("role"))) {
                     primaries.add(server.node());
                 } else if (String.valueOf(reply.field("flags").string()).contains("failover_in_progress")) {
-                    throw failoverInProgress("sentinel " + server.node() + " replaces its primary");
+                    throw failoverInProgress("sentinel " + server.node() + " is replacing the primary");
                 }
             } catch (RetryLaterException e) {
                 server.close();
             }
         }
         if (primaries.size() > 1) {
-            throw failoverInProgress(primaries + " all take writes");
+            throw failoverInProgress(primaries + " all accept writes");
         }
     }
 
     private static SyncException failoverInProgress(String evidence) {
         return new SyncException(
-                "The source is failing over: " + evidence + ". Do not switch the application. The source"
-                        + " takes writes again; start the cut-over again when the failover has ended");
+                "The source is failing over: " + evidence
+                        + ". Do not switch the application. The source accepts writes again; start the cut-over"
+                        + " again when the failover has ended");
     }
 
     @Override

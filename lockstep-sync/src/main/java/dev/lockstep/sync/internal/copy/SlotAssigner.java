@@ -82,8 +82,8 @@ final class SlotAssigner {
         if (SlotPartitioner.coverWholeShards(records, shards) && areSlotsStable(shards)) {
             return records;
         }
-        LOG.warn("All source shards get a new full copy: the number of members has changed, and slots of the source"
-                + " have moved between members, or since the copy stopped");
+        LOG.warn("Starting a new full copy of all source shards: the number of sync processes (members)"
+                + " has changed, and source slots have migrated between members or since the copy stopped");
         store.deleteAllShardRecords();
         return List.of();
     }

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.copy;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.source.AbandonmentWatcher;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Shard;
 import java.util.Objects;
@@ -22,7 +23,7 @@ final class SourceHealth {
         if (shard == null || shard.slots().isEmpty() || !hasFullCopy || progress.isHindered()) {
             return progress;
         }
-        String problem = findProblem(shard, abandonment);
+        Message problem = findProblem(shard, abandonment);
         if (problem.isEmpty()) {
             return progress;
         }
@@ -36,6 +37,8 @@ final class SourceHealth {
                 progress.written(),
                 progress.units(),
                 progress.lagMillis(),
+                problem.toString(),
+                false,
                 problem);
     }
 
@@ -43,11 +46,11 @@ final class SourceHealth {
      * Describes why the shard's copy may miss writes; empty if there is no problem. The watcher reports that the application uses another
      * primary.
      */
-    private static String findProblem(Shard shard, AbandonmentWatcher abandonment) {
+    private static Message findProblem(Shard shard, AbandonmentWatcher abandonment) {
         Node primary = shard.primary();
         if (primary == null || !primary.reachable()) {
-            return "the source has no primary that answers";
+            return Message.of("sync.source.unreachable");
         }
-        return Objects.requireNonNullElse(abandonment.problem(), "");
+        return Objects.requireNonNullElse(abandonment.problem(), Message.EMPTY);
     }
 }

@@ -216,8 +216,8 @@ final class SourcePause implements AutoCloseable {
 
     private static OperatorNeededException pauseFailed(RetryLaterException cause) {
         return new OperatorNeededException(
-                "The writes of the source could not be paused: " + cause.getMessage()
-                        + ". It takes them again; try again",
+                "Cannot pause writes on the source: " + cause.getMessage()
+                        + ". The source accepts writes again; try again",
                 cause);
     }
 
@@ -263,14 +263,15 @@ final class SourcePause implements AutoCloseable {
             if (!(reply instanceof Reply.Status)) {
                 String reason = reply instanceof Reply.Failure failure ? failure.text() : String.valueOf(reply);
                 throw new OperatorNeededException(
-                        paused.connection.node() + " of the source answered CLIENT PAUSE with: " + reason
-                                + ". Grant its user +client|pause and +client|unpause; a server before 6.2 cannot pause writes only."
-                                + " If the source cannot pause, stop the application's writes, and add --writes-stopped");
+                        "Source node " + paused.connection.node() + " rejected CLIENT PAUSE: " + reason
+                                + ". Grant the user +client|pause and +client|unpause; CLIENT PAUSE WRITE requires"
+                                + " version 6.2 or later. If the source cannot pause, stop the application's writes, and"
+                                + " add --writes-stopped");
             }
             if (paused.lastRenewalNanos != 0
                     && nanoClock.getAsLong() - paused.lastRenewalNanos >= PAUSE_MILLIS * 1_000_000) {
                 throw new RetryLaterException(
-                        paused.connection.node() + " did not get the renewal of its pause in time");
+                        "the write pause on " + paused.connection.node() + " was not renewed in time");
             }
             paused.lastRenewalNanos = nowNanos;
         }
@@ -299,11 +300,11 @@ final class SourcePause implements AutoCloseable {
             long unpauseCount = ForeignPauseDetector.unpauseCount(
                     paused.connection.awaitOrError(replies.get(i), ForeignPauseDetector.INFO_COMMANDSTATS));
             if (paused.unpauseCount >= 0 && unpauseCount > paused.unpauseCount) {
-                throw new RetryLaterException("another client has ended the pause of " + paused.connection.node());
+                throw new RetryLaterException("another client ended the write pause on " + paused.connection.node());
             }
             if (paused.hasAcceptedWrite()) {
                 throw new RetryLaterException(
-                        paused.connection.node() + " takes writes although it has confirmed the pause");
+                        paused.connection.node() + " accepts writes although it confirmed CLIENT PAUSE");
             }
             paused.unpauseCount = unpauseCount;
         }
@@ -332,16 +333,16 @@ final class SourcePause implements AutoCloseable {
         List<PrimaryPosition> positions = readPositions();
         for (int i = 0; i < primaries.size(); i++) {
             if (!positions.get(i).replicationId().equals(positionsAtStart.get(i).replicationId())) {
-                throw new RetryLaterException(positions.get(i).node() + " has begun another history");
+                throw new RetryLaterException("the replication ID of " + positions.get(i).node() + " has changed");
             }
         }
         List<Shard> owners = source.shardsWithSlots();
         if (owners.size() != primaries.size()) {
-            throw new RetryLaterException("the source has other shards now");
+            throw new RetryLaterException("the source's shards have changed");
         }
         for (PausedPrimary paused : primaries) {
             if (!isOwner(paused, owners)) {
-                throw new RetryLaterException(paused.connection.node() + " is not the primary of its slots any more");
+                throw new RetryLaterException(paused.connection.node() + " is no longer the primary of its slots");
             }
         }
         return positions;
@@ -356,8 +357,8 @@ final class SourcePause implements AutoCloseable {
     }
 
     private static OperatorNeededException pauseBroken(String reason) {
-        return new OperatorNeededException("The source may have taken writes again: " + reason
-                + ". The cut-over is called off, and the copy is unchanged; start it again");
+        return new OperatorNeededException("The source may have accepted writes again: " + reason
+                + ". The cut-over was cancelled, and the copy is unchanged; start it again");
     }
 
     /**
@@ -440,9 +441,10 @@ final class SourcePause implements AutoCloseable {
         }
         if (!stillPaused.isEmpty()) {
             progress.accept(
-                    "The pause of " + stillPaused + " is left to run out, because sync cannot rule out that another"
-                            + " client has paused there too, or gets no answer. Its own pause ends within "
-                            + longestPauseMillis / 1_000 + " s.");
+                    "Leaving the write pause on " + stillPaused
+                            + " to expire, because another client may also have paused writes there, or the server"
+                            + " is not responding. The pause set by sync ends within " + longestPauseMillis / 1_000
+                            + " s.");
         }
         return interrupted;
     }

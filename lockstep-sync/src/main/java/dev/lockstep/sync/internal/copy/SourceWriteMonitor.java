@@ -59,8 +59,9 @@ final class SourceWriteMonitor implements AutoCloseable {
         String describe() {
             return error == null
                     ? quiet.describe()
-                    : quiet.describe() + " The last count of its writes failed: " + error
-                            + ". The target lacks any write since the count before; compare the two before you switch.";
+                    : quiet.describe() + " The last check for writes failed: " + error
+                            + ". Any write since the previous check is missing from the target; compare source and"
+                            + " target before you switch.";
         }
     }
 

@@ -88,8 +88,8 @@ final class TargetHandOver implements AutoCloseable {
             withRetries(1, primaries -> ReplicaWait.create(primaries, context).await());
         } catch (RetryLaterException e) {
             throw new SyncException(
-                    "The target holds everything, but a failover there could still lose some of it: " + e.getMessage()
-                            + ". The source takes writes again, and the copy is unchanged; try again",
+                    "The target has all data, but could still lose some of it in a failover: " + e.getMessage()
+                            + ". The source accepts writes again, and the copy is unchanged; try again",
                     e);
         }
     }
@@ -138,7 +138,7 @@ final class TargetHandOver implements AutoCloseable {
                 checkRecords(shardNumbers, primaries);
             });
         } catch (RetryLaterException e) {
-            throw new SyncException("The target could not be checked: " + e.getMessage() + ". Give the order again", e);
+            throw new SyncException("Cannot check the target: " + e.getMessage() + ". Retry the cut-over", e);
         }
     }
 
@@ -180,16 +180,16 @@ final class TargetHandOver implements AutoCloseable {
     /** What the user has to do if the copy has ended with a failed cut-over. */
     String recoveryAdvice() {
         return mark != null && markRemovalFailed
-                ? "The target may still have the cut-over's mark, so start sync again with --overwrite-cut-over "
+                ? "The target may still have the cut-over marker, so start sync again with" + " --overwrite-cut-over "
                         + mark.time()
                 : "Start sync again";
     }
 
     private SyncException removalFailed(RetryLaterException cause) {
         return new SyncException(
-                "The target holds everything, but its keys "
-                        + context.metadataKeys().prefix() + "* could not be removed: " + cause.getMessage()
-                        + ". The source takes writes again; start the copy again",
+                "The target has all data, but the metadata keys " + context.metadataKeys().prefix()
+                        + "* could not be deleted: " + cause.getMessage()
+                        + ". The source accepts writes again; start the copy again",
                 cause);
     }
 
@@ -198,8 +198,8 @@ final class TargetHandOver implements AutoCloseable {
             return proof.holds();
         } catch (SyncException e) { // its text would say that the copy is unchanged
             throw new SyncException(
-                    "The target failed while the copy's keys were removed, and could not be compared again. The"
-                            + " source takes writes again; start the copy again",
+                    "The target failed while the sync metadata keys were being deleted, and could not be"
+                            + " compared again. The source accepts writes again; start the copy again",
                     e);
         }
     }
@@ -279,8 +279,8 @@ final class TargetHandOver implements AutoCloseable {
 
     private static SyncException targetLostData() {
         return new SyncException(
-                "The target was emptied after it was compared, or a server of it has come back without its"
-                        + " data; expected all that the copy has written there. The source takes writes again; start the copy again");
+                "The target was emptied after the comparison, or one of its servers restarted without"
+                        + " its data. The source accepts writes again; start the copy again");
     }
 
     /** Deletes the remaining metadata keys, if the cut-over deferred that to keep its pause short. */
@@ -302,7 +302,7 @@ final class TargetHandOver implements AutoCloseable {
 
     private void warnOfLeftoverKeys(String cause) {
         LOG.warn(
-                "The target may still have keys {}*, which are no longer used; delete them. Their removal failed: {}",
+                "The target may still have the unused keys {}*; delete them. Automatic deletion" + " failed: {}",
                 context.metadataKeys().prefix(),
                 cause);
     }

@@ -60,7 +60,7 @@ final class TargetPreparation {
         boolean isOtherSource = stored.isStarted() && !source.isSourceOf(stored);
         boolean resumes = stored.isStarted() && !isOtherSource;
         if (stored.isStarted() && stored.source() == null && !stored.hasAnyReplicationId(source.replicationIds())) {
-            LOG.info("The target does not say where its copy comes from; this source is taken for the same one");
+            LOG.info("The target has no record of which source it was copied from; assuming that it is this" + " one");
         }
         if (resumes) {
             checkSelection(stored.selection());
@@ -135,7 +135,7 @@ final class TargetPreparation {
         }
         if (isOtherSource) {
             LOG.warn(
-                    "The target holds a copy of another source ({}); now it gets one of {}",
+                    "The target holds a copy of another source ({}); replacing it with a copy of {}",
                     stored.source(),
                     source.identity());
             store.deleteCopyRecords();
@@ -171,7 +171,7 @@ final class TargetPreparation {
     }
 
     static SyncException preparationFailed(RetryLaterException cause) {
-        return new SyncException("The target could not be prepared: " + cause.getMessage() + ". Start again", cause);
+        return new SyncException("Cannot prepare the target: " + cause.getMessage() + ". Start again", cause);
     }
 
     private void wipe(TargetNodes primaries) throws RetryLaterException, InterruptedException {
@@ -190,7 +190,7 @@ final class TargetPreparation {
                 new TargetStore(primaries).deleteCopyRecords();
                 context.lease().registry().unregister(primaries.recordsConnection());
             } catch (RetryLaterException e) {
-                LOG.warn("The target still has records of a copy that did not begin: {}", e.getMessage());
+                LOG.warn("The target still has metadata of a copy that never started: {}", e.getMessage());
             }
         }
     }

@@ -38,14 +38,14 @@ record WriterReport(List<String> commands, List<String> clients) {
                 .filter(client -> mayWrite(client, suspectCommands, window))
                 .map(WriterReport::describeClient)
                 .toList();
-        return "The source has taken writes in the last " + QuietPeriodTracker.formatSeconds(window) + "."
+        return "The source has received writes in the last " + QuietPeriodTracker.formatSeconds(window) + "."
                 + formatList("Clients", clientLabels)
                 + formatList(
                         "Commands",
                         suspectCommands.stream()
                                 .map(name -> name.replace('|', ' ').toUpperCase(Locale.ROOT))
                                 .toList())
-                + formatList("Keys that changed or expired last", clientLabels.isEmpty() ? keys : List.of());
+                + formatList("Most recently changed or expired keys", clientLabels.isEmpty() ? keys : List.of());
     }
 
     /** Warns of connected clients that may only be idle between two writes. Starts with a space; empty if there are none. */
@@ -57,7 +57,8 @@ record WriterReport(List<String> commands, List<String> clients) {
                 .map(WriterReport::describeClient)
                 .toList();
         return formatList(
-                "Warning: what these clients write later is lost. They have written, and are still connected",
+                "Warning: any further writes by these clients will be lost. They have written before,"
+                        + " and are still connected",
                 clientLabels);
     }
 

@@ -110,12 +110,12 @@ final class WriterStopWaiter {
         Duration sinceLastReport = Duration.ofNanos(context.nowNanos() - lastReportNanos);
         lastReportNanos = context.nowNanos();
         if (activity.error() != null) {
-            progress.accept("The source's writes cannot be counted: " + activity.error() + ". Trying again ...");
+            progress.accept("Cannot count the writes on the source: " + activity.error() + ". Retrying ...");
         } else if (quiet.writeSamples() > reportedWriteSamples) {
             reportedWriteSamples = quiet.writeSamples();
             progress.accept(writeMonitor.collectWriters().describe(sinceLastReport, recentKeys.drain()));
         } else {
-            progress.accept(quiet.describe() + " The writers count as stopped after "
+            progress.accept(quiet.describe() + " Writers are considered stopped after "
                     + QuietPeriodTracker.formatSeconds(quiet.required()) + ".");
         }
     }

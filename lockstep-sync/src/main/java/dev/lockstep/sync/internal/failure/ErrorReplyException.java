@@ -1,5 +1,7 @@
 package dev.lockstep.sync.internal.failure;
 
+import dev.lockstep.topology.Message;
+
 /** A server has answered with an error that a retry would get again. */
 public final class ErrorReplyException extends OperatorNeededException {
 
@@ -7,6 +9,10 @@ public final class ErrorReplyException extends OperatorNeededException {
 
     /** @param error the text of the server's error reply */
     public ErrorReplyException(String message, String error) {
+        this(Message.verbatim(message), error);
+    }
+
+    public ErrorReplyException(Message message, String error) {
         super(message);
         this.error = error;
     }

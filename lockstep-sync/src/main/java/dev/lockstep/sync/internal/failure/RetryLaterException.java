@@ -1,11 +1,12 @@
 package dev.lockstep.sync.internal.failure;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.util.concurrent.ExecutionException;
 
 /** A transient failure, such as a failover: the work in progress ends, and resumes from the progress recorded in the target. */
-public final class RetryLaterException extends Exception {
+public final class RetryLaterException extends Exception implements Message.Carrier {
 
     private enum Kind {
         UNANSWERED,
@@ -14,30 +15,40 @@ public final class RetryLaterException extends Exception {
         OTHER
     }
 
+    private final Message message;
     private final Kind kind;
     private final ErrorCode code;
 
     public RetryLaterException(String message) {
+        this(Message.verbatim(message));
+    }
+
+    public RetryLaterException(Message message) {
         this(message, ErrorCode.OTHER);
     }
 
     /** @param code of the server's error reply */
     public RetryLaterException(String message, ErrorCode code) {
+        this(Message.verbatim(message), code);
+    }
+
+    public RetryLaterException(Message message, ErrorCode code) {
         this(message, code.isRedirect() || code == ErrorCode.TRYAGAIN ? Kind.SLOTS_MOVING : Kind.OTHER, code);
     }
 
-    private RetryLaterException(String message, Kind kind, ErrorCode code) {
-        super(message);
+    private RetryLaterException(Message message, Kind kind, ErrorCode code) {
+        super(message.toString());
+        this.message = message;
         this.kind = kind;
         this.code = code;
     }
 
     /** Reports a pipeline that timed out or lost its connection, so that the server gave no reason. */
-    public static RetryLaterException unanswered(String message) {
+    public static RetryLaterException unanswered(Message message) {
         return new RetryLaterException(message, Kind.UNANSWERED, ErrorCode.OTHER);
     }
 
-    public static RetryLaterException slotsMoving(String message) {
+    public static RetryLaterException slotsMoving(Message message) {
         return new RetryLaterException(message, Kind.SLOTS_MOVING, ErrorCode.OTHER);
     }
 
@@ -62,15 +73,13 @@ public final class RetryLaterException extends Exception {
     /** Reports that the copy waits, because it would empty the target. */
     public static RetryLaterException emptySource() {
         return new RetryLaterException(
-                "the source holds no key, but the target does: nothing is removed, and this waits until"
-                        + " the source has one. Did you swap source and target? To have the target emptied, start"
-                        + " with --existing replace");
+                Message.of("sync.source.empty"));
     }
 
     /** Reports the failure of a future. */
     public static RetryLaterException of(ExecutionException failure) {
         Throwable cause = failure.getCause();
-        String message = describeCauses(cause == null ? failure : cause);
+        Message message = causesMessage(cause == null ? failure : cause);
         return cause instanceof ErrorReplyException reply
                 ? new RetryLaterException(message, ErrorCode.of(reply.error()))
                 : new RetryLaterException(message, Kind.CONNECTION_LOST, ErrorCode.OTHER);
@@ -78,13 +87,23 @@ public final class RetryLaterException extends Exception {
 
     /** Joins the messages of an exception and its causes. */
     public static String describeCauses(Throwable e) {
-        StringBuilder text = new StringBuilder();
+        return causesMessage(e).toString();
+    }
+
+    /** As {@link #describeCauses}, but translatable. */
+    public static Message causesMessage(Throwable e) {
+        Message text = Message.EMPTY;
         for (Throwable cause : Causes.of(e)) {
-            String message = Causes.message(cause);
-            if (text.indexOf(message) < 0) {
-                text.append(text.isEmpty() ? "" : ": ").append(message);
+            Message part = Message.from(cause);
+            if (!text.toString().contains(part.toString())) {
+                text = Message.join(Message.Separator.COLON, text, part);
             }
         }
-        return text.toString();
+        return text;
+    }
+
+    @Override
+    public Message localizableMessage() {
+        return message;
     }
 }

@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.source.ChangeDetection;
+import dev.lockstep.topology.Message;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -162,7 +163,7 @@ final class ChangeTracker implements AutoCloseable {
                 && isFeedConfigVerified
                 && !source.executeOnAll(ChangeDetection.GET_SETTING).stream()
                         .allMatch(ChangeDetection::sendsAllEvents)) {
-            throw new RetryLaterException("the source's notify-keyspace-events does not hold E and A any more");
+            throw new RetryLaterException(Message.of("sync.source.events-disabled"));
         }
         List<Reply> infos = source.executeOnAll(CommandCounts.INFO);
         Set<Unreported> unreported = new HashSet<>();

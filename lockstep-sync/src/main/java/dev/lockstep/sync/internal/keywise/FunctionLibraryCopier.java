@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.SharedLibraries;
 import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -70,13 +71,13 @@ final class FunctionLibraryCopier {
         for (Reply reply : source.executeOnAll(LIST)) {
             if (reply instanceof Reply.Failure failure) {
                 if (failure.isTransient()) {
-                    throw new RetryLaterException("the source answered FUNCTION LIST with: " + failure.text());
+                    throw new RetryLaterException(Message.of("sync.source.functions-rejected", failure.text()));
                 }
                 if (failure.is(ErrorCode.NOPERM)) {
                     context.warnings()
                             .accept(
-                                    "Libraries of functions are not copied, because the source's user may not list them."
-                                            + " If the source has any, grant +function|list");
+                                    "Function libraries are not copied, because the source user has no permission to list"
+                                            + " them. If the source has any, grant +function|list");
                 }
                 return null;
             }

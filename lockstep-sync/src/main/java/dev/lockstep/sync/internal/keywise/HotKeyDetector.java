@@ -51,13 +51,13 @@ final class HotKeyDetector {
         }
         return String.format(
                 Locale.ROOT,
-                "The %s is %s: each read of it holds the source up for %,.1f ms. Sync gives such reads at"
-                        + " most 5%% of the source's time, so the target lags by about %,.1f s for this key, and for other large"
-                        + " keys of its primary. %s",
+                "The %s is %s: each read blocks the source for %,.1f ms. Sync limits such reads to 5%%"
+                        + " of the source's time, so the target lags by about %,.1f s for this key and for other"
+                        + " large keys on the same primary. %s",
                 key,
                 isCause
-                        ? "too large for how often it changes"
-                        : "one of many keys that are too large for how often they change",
+                        ? "large and changes often"
+                        : "one of many large keys that change often",
                 workNanos / 1e6,
                 lagNanos / 1e9,
                 DumpCost.ADVICE);

@@ -367,8 +367,9 @@ final class KeyCopier {
         }
         DatabaseKey targetKey = context.selection().toTargetKey(value.key());
         if (targetKey.database() >= context.databaseCount() && value.payload() != null) {
-            throw new OperatorNeededException("The source has the " + targetKey + ", and the target has only "
-                    + context.databaseCount() + " databases. Choose some with --databases, or another target");
+            throw new OperatorNeededException("Cannot copy the " + targetKey
+                    + ": the target's database count is only " + context.databaseCount()
+                    + ". Select databases with --databases, or use another target");
         }
         return targetKey.database() < context.databaseCount();
     }

@@ -14,6 +14,7 @@ import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.Throttle;
 import dev.lockstep.sync.internal.source.AbandonmentWatcher;
 import dev.lockstep.sync.internal.source.ChangeDetection;
+import dev.lockstep.topology.Message;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -188,7 +189,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
             if (!isStopped()) {
                 shared.progress().onSessionFailed();
             }
-            throw new RetryLaterException(String.valueOf(e.getMessage()));
+            throw new RetryLaterException(Message.from(e));
         }
     }
 
@@ -293,6 +294,6 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
 
     @Override
     public String toString() {
-        return "The copy key by key";
+        return "The key-by-key copy";
     }
 }

@@ -197,8 +197,8 @@ final class KeywiseProgress {
     /** Warns that a round has found a change that the feeds did not report, so that rounds run continuously from now on. */
     void warnUnreportedChange(DatabaseKey key) {
         events.warnKeyByKey(
-                "The source has changed the " + key
-                        + " and did not tell of it. From now on rounds read all keys again and"
-                        + " again, and the target lags by a round. Check notify-keyspace-events, and any proxy before the source");
+                "The " + key + " changed on the source without a notification. From now on all keys are rescanned"
+                        + " continuously, and the target lags by one full scan. Check notify-keyspace-events,"
+                        + " and any proxy in front of the source");
     }
 }

@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.server.ChangeFeed;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -101,7 +102,7 @@ final class NodeFeeds implements AutoCloseable {
             return new Feed(opener.open(new QueueingListener(broken)), broken);
         } catch (OperatorNeededException e) {
             // on reconnecting, the copy probes again which feeds the source allows
-            throw new RetryLaterException(String.valueOf(e.getMessage()));
+            throw new RetryLaterException(Message.from(e));
         }
     }
 
@@ -195,7 +196,7 @@ final class NodeFeeds implements AutoCloseable {
 
         @Override
         public void onDisconnected(String reason) {
-            LOG.info("A feed of changed keys broke: {}", reason);
+            LOG.info("The connection for key change notifications failed: {}", reason);
             broken.set(true);
             dirtyKeys.wake();
         }

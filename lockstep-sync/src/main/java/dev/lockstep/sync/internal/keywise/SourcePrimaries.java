@@ -12,6 +12,7 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.sink.SourceProcess;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
@@ -94,7 +95,7 @@ final class SourcePrimaries implements AutoCloseable {
         }
         if (primaries.isEmpty()) {
             throw new RetryLaterException(
-                    "no shard of the source has the slots " + SlotRange.text(SlotRange.of(slots)));
+                    Message.of("sync.source.slots-unowned", SlotRange.text(SlotRange.of(slots))));
         }
         refreshSlots();
     }
@@ -164,7 +165,7 @@ final class SourcePrimaries implements AutoCloseable {
                 primaries.put(shard, primary);
             } else if (!shard.slots().isEmpty() && isRelevant(shard)) {
                 throw new RetryLaterException(
-                        "source shard " + shard.name() + " has no primary: " + ShardNodes.describe(shard));
+                        Message.of("sync.source.shard-no-primary", shard.name(), ShardNodes.describe(shard)));
             }
         }
         return primaries;
@@ -213,19 +214,19 @@ final class SourcePrimaries implements AutoCloseable {
     void checkConnections() throws RetryLaterException {
         for (Primary primary : primaries) {
             if (primary.connection().isLost()) {
-                throw reportFailure(primary, "the connection to " + primary.address() + " of the source was lost");
+                throw reportFailure(primary, Message.of("sync.source.connection-lost", primary.address()));
             }
         }
         Set<NodeAddress> current =
                 currentPrimaries().values().stream().map(Node::address).collect(Collectors.toSet());
         if (!current.containsAll(addresses()) || (coversAllSlots() && current.size() != primaries.size())) {
-            throw new RetryLaterException("the source has other primaries now");
+            throw new RetryLaterException(Message.of("sync.source.primaries-changed"));
         }
     }
 
     /** Makes the topology watcher check the node again, and returns the exception to throw. */
-    private RetryLaterException reportFailure(Primary primary, String reason) {
-        source.suspect(primary.address(), reason);
+    private RetryLaterException reportFailure(Primary primary, Message reason) {
+        source.suspect(primary.address(), reason.toString());
         return new RetryLaterException(reason);
     }
 
@@ -296,7 +297,7 @@ final class SourcePrimaries implements AutoCloseable {
         for (Set<String> unknown = readViews(); !unknown.isEmpty(); unknown = readViews()) {
             if (coversAllSlots() || !connectToOneOf(unknown)) {
                 throw reportFailure(
-                        primaries.get(0), "slots of the source belong, or move, to a primary that is not known yet");
+                        primaries.get(0), Message.of("sync.source.unknown-primary"));
             }
             ownerChanges++;
         }
@@ -436,14 +437,14 @@ final class SourcePrimaries implements AutoCloseable {
                     .info();
             String role = info.field("role");
             if (role != null && !role.equals("master")) {
-                throw reportFailure(primary, primary.address() + " is not a primary of the source any more");
+                throw reportFailure(primary, Message.of("sync.source.not-primary", primary.address()));
             }
             if (hidesReplicationId && !primary.process().runId().equals(info.field("run_id"))) {
-                throw reportFailure(primary, "another server answers at " + primary.address() + " of the source");
+                throw reportFailure(primary, Message.of("sync.source.other-server", primary.address()));
             }
             // Keys that the server loaded while it was a replica cause no change notifications.
             if (SourceProcess.of(info, info).wasPromotedSince(primary.process())) {
-                throw reportFailure(primary, primary.address() + " of the source has been a replica meanwhile");
+                throw reportFailure(primary, Message.of("sync.source.was-replica", primary.address()));
             }
         }
     }

@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Request;
 import dev.lockstep.sync.internal.server.ExpiryQuery;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -143,7 +144,7 @@ final class ValueReader {
         long missing = 0;
         for (Reply reply : executeAtOwners(keys, key -> RespCommand.of(ascii("EXISTS"), key.bytes()))) {
             if (reply instanceof Reply.Failure failure && !failure.code().isRedirect()) {
-                throw readError("The source answered EXISTS with: ", failure);
+                throw readError("The source rejected EXISTS: ", failure);
             }
             missing += reply.number(1) == 0 ? 1 : 0;
         }
@@ -256,8 +257,9 @@ final class ValueReader {
         if (summary != null && isRefusal(failure) && firstFailure(replies.subList(0, replies.size() - 2)) == null) {
             if (refusedOptionalCommands.add(summary.name())) {
                 LOG.warn(
-                        "The source answered {} with: {}. So sync reads all streams again whenever a consumer group is used, and"
-                                + " with keyspace events all HyperLogLogs after PFCOUNT. Grant +xinfo +getrange to spare it that",
+                        "The source rejected {}: {}. As a result, sync re-reads all streams whenever a"
+                                + " consumer group is used and, with keyspace events, all HyperLogLogs after PFCOUNT."
+                                + " Grant +xinfo +getrange to avoid this",
                         summary.name(),
                         failure.text());
             }
@@ -270,13 +272,14 @@ final class ValueReader {
         if (failure.is(ErrorCode.OOM) && !attempt.withoutMulti()) {
             return attempt.outsideTransaction();
         }
-        throw readError(attempt.primary().address() + " answered a read of the " + attempt.key() + " with: ", failure);
+        throw readError(attempt.primary().address() + " rejected a read of the " + attempt.key() + ": ", failure);
     }
 
     private static RetryLaterException readError(String messagePrefix, Reply.Failure failure) {
         return failure.toRetryOrThrow(
-                messagePrefix + failure.text(),
-                ". A source without PSYNC is copied key by key, which needs that; --dry-run lists the missing rights");
+                Message.verbatim(messagePrefix + failure.text()),
+                ". A source without PSYNC is copied key by key, which requires this command; --dry-run"
+                        + " lists the missing permissions");
     }
 
     private static Request toRequest(Attempt attempt) {
@@ -325,9 +328,9 @@ final class ValueReader {
         // The replies are: expiry (one, or PTTL and TIME), DUMP, and without MULTI the expiry again.
         int dumpIndex = isRelative ? 2 : 1;
         if (reads.size() != (attempt.withoutMulti() ? 2 * dumpIndex + 1 : dumpIndex + 1)) {
-            throw new OperatorNeededException(attempt.primary().address() + " gave " + reads.size()
-                    + " answers to a read of the " + attempt.key() + ", which is not one for each command."
-                    + " Is it a Redis or Valkey server?");
+            throw new OperatorNeededException("Unexpected number of replies (" + reads.size() + ") from "
+                    + attempt.primary().address() + " when reading the " + attempt.key()
+                    + "; expected one per command. Check that it is a Redis or Valkey server");
         }
         long expireAtMillis = parseExpireAtMillis(expiries, reads);
         byte[] payload = reads.get(dumpIndex).bytes();

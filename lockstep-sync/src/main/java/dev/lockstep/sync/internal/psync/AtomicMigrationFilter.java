@@ -11,6 +11,7 @@ import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.sync.internal.key.SlotImport;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.topology.Message;
 import java.io.IOException;
 
 /** Removes from one source shard's stream all that an atomic slot migration adds to it. Confined to one thread. */
@@ -87,7 +88,7 @@ final class AtomicMigrationFilter {
     ReplicationUnit filter(ReplicationUnit unit) throws RetryLaterException, InterruptedException, IOException {
         imports.checkDatabase(unit);
         if (!imports.isEmpty() && !generation.replicationIdAt(unit.endOffset()).equals(importReplicationId)) {
-            throw new SlotsMovedException("a shard failed over while it imported slots atomically");
+            throw new SlotsMovedException(Message.of("sync.slots.import-failover"));
         }
         importLog.append(generation, unit);
         ReplicationUnit filtered = unit;
@@ -153,8 +154,7 @@ final class AtomicMigrationFilter {
 
     private static SlotsMovedException missingStart(ReplicationUnit unit) {
         return new SlotsMovedException(
-                "slots moved atomically, and the stream lacks the beginning of that move (offset " + unit.endOffset()
-                        + ")");
+                Message.of("sync.slots.migration-start-missing", unit.endOffset()));
     }
 
     /** Whether the caller must apply the last unit, and then call {@link #storePosition}, before it goes on. */

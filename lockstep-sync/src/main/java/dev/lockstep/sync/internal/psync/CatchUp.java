@@ -231,7 +231,8 @@ final class CatchUp implements StreamApplier.Inspector {
             recordWriter.writePhase(ShardRecord.Phase.LIVE); // spares a promotion its scan
         }
         LOG.warn(
-                "Source shard {} sends nothing. Its keys in the target have their true expiry times again",
+                "Source shard {} is not sending data. Its keys on the target have been reset to their"
+                        + " original TTLs",
                 session.shardNumber());
     }
 
@@ -259,11 +260,10 @@ final class CatchUp implements StreamApplier.Inspector {
         boolean isSilent = isSourceSilent();
         if (isSilent && !hasWarnedOfRepairs) {
             context.warnings()
-                    .accept("Source shard " + session.shardNumber() + " does not answer. Keys that await a repair: "
-                            + keyCount
-                            + ". They may be missing or incomplete in the target, where SMEMBERS '"
-                            + context.metadataKeys().suspectKeysKey()
-                            + "' lists them");
+                    .accept("Source shard " + session.shardNumber()
+                            + " is not responding. Keys waiting to be copied again: " + keyCount
+                            + ". They may be missing or incomplete on the target; list them there with SMEMBERS '"
+                            + context.metadataKeys().suspectKeysKey() + "'");
         }
         hasWarnedOfRepairs = isSilent;
     }
@@ -303,7 +303,7 @@ final class CatchUp implements StreamApplier.Inspector {
     }
 
     private PagedTask newScanTask() throws RetryLaterException, InterruptedException {
-        LOG.debug("Source shard {} scans the target for its keys that expire", session.shardNumber());
+        LOG.debug("Source shard {} scans the target for keys with a TTL", session.shardNumber());
         return session.sweep().expiryScan(this::restoredExpiryMillis)::scanNextPage;
     }
 

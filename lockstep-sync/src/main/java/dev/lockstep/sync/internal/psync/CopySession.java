@@ -103,8 +103,9 @@ record CopySession(
 
     static OperatorNeededException unusableSpool(int shardNumber, IOException cause) {
         return new OperatorNeededException(
-                "The spool of source shard " + shardNumber + " cannot be used: " + cause.getMessage()
-                        + ". Repair it, or remove its folder, and start again; the source is asked for what is missing",
+                "Cannot use the spool directory of source shard " + shardNumber + ": " + cause.getMessage()
+                        + ". Fix the problem or delete the directory, and restart; missing data is fetched from"
+                        + " the source again",
                 cause);
     }
 

@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.source.AbandonmentWatcher;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Shard;
 import java.util.Set;
 import java.util.function.Supplier;
@@ -63,8 +64,8 @@ final class FlushGuard {
         if (!replicationIds.isEmpty()
                 && !replicationIds.contains(generation.replicationId())
                 && !session.source().isStreaming()) {
-            session.source().abandon(generation, "it has another history");
-            throw new RetryLaterException("the source has begun another history");
+            session.source().abandon(generation, "the replication ID has changed");
+            throw new RetryLaterException(Message.of("sync.source.id-changed"));
         }
         session.source().requireCurrent(generation);
     }

@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.rdb.RdbSplitter;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.util.HashMap;
@@ -126,7 +127,7 @@ final class ImportLog {
             }
             return false;
         } catch (IOException e) {
-            throw new RetryLaterException("the spool of an importing shard has changed: " + e.getMessage());
+            throw new RetryLaterException(Message.of("sync.slots.import-spool-changed", Message.from(e)));
         }
     }
 

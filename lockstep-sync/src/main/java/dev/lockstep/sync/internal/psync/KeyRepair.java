@@ -152,7 +152,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
             completeBatch(generation);
         } else if (context.nowNanos() - batchStartNanos
                 > context.timeout().plusMillis(lagMillis).toNanos()) {
-            discardValues("the stream has not come as far as the source said");
+            discardValues("the replication stream has not reached the offset reported by the source");
         }
         if (!repaired.isEmpty()
                 && context.nowNanos() - lastPersistNanos
@@ -209,7 +209,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         try {
             translator.read(toRead).forEach(value -> pendingValues.put(value.key(), value));
         } catch (RetryLaterException e) {
-            LOG.info("A key that is in doubt cannot be read: {}; once more soon", e.getMessage());
+            LOG.info("Cannot read a key that must be copied again: {}; retrying shortly", e.getMessage());
             return;
         } catch (SourceReader.ValueTooLargeException e) {
             DatabaseKey key = context.selection().toTargetKey(e.key);
@@ -224,8 +224,8 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
                 .mapToLong(SourceReader.Value::offset)
                 .summaryStatistics();
         if (offsets.getMin() < applier.enqueuedOffset()) {
-            discardValues("the source's primary stands at " + offsets.getMin() + ", behind the stream, at "
-                    + applier.enqueuedOffset());
+            discardValues("the source primary's offset " + offsets.getMin()
+                    + " is behind the replication stream's offset " + applier.enqueuedOffset());
         } else {
             holdOffset = offsets.getMax();
             applier.holdAfter(holdOffset);
@@ -273,12 +273,12 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     /** Drops the values that were read, and releases the stream. The keys are read again once the copy has caught up. */
     void suspend() {
         if (!pendingValues.isEmpty()) {
-            discardValues("the copy is behind");
+            discardValues("the copy is lagging");
         }
     }
 
     private void discardValues(String reason) {
-        LOG.info("Keys in doubt are read again: {}", reason);
+        LOG.info("Re-reading keys that may differ on the target: {}", reason);
         release();
     }
 
@@ -292,7 +292,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         List<SourceReader.Value> batch = List.copyOf(pendingValues.values());
         if (!batch.stream()
                 .allMatch(value -> generation.replicationIdAt(value.offset()).equals(value.replicationId()))) {
-            discardValues("the source has gone on with another history");
+            discardValues("the source's replication ID has changed");
             return;
         }
         long writeStartNanos = context.nowNanos();

@@ -12,6 +12,7 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyMapping;
 import dev.lockstep.sync.internal.source.KeyConflicts;
+import dev.lockstep.topology.Message;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -98,13 +99,14 @@ final class KeyTranslator {
             List<byte[]> inOtherDatabase = source.existingKeys(otherDatabase, keys);
             List<byte[]> inBothDatabases = source.existingKeys(database, inOtherDatabase);
             if (!inBothDatabases.isEmpty()) {
-                throw new OperatorNeededException("The copy stops, because "
+                throw new OperatorNeededException("The copy stopped because "
                         + KeyConflicts.describeCollision(inBothDatabases.get(0), database, otherDatabase) + ". "
                         + KeyMapping.CONFLICT_ADVICE);
             }
             if (!inOtherDatabase.isEmpty()) {
                 throw new DivergenceException("the " + DatabaseKey.of(database, inOtherDatabase.get(0))
-                        + " is in database " + otherDatabase + " now, and both become one");
+                        + " now also exists in database " + otherDatabase
+                        + ", and both databases are mapped to the same target database");
             }
         }
     }
@@ -138,7 +140,7 @@ final class KeyTranslator {
         for (int i = 0; i < missing.size(); i++) {
             if (!currentKeys.get(i).equals(missing.get(i).key())) {
                 throw new RetryLaterException(
-                        "the " + selection.toTargetKey(currentKeys.get(i)) + " has appeared in another database");
+                        Message.of("sync.source.key-in-other-database", selection.toTargetKey(currentKeys.get(i))));
             }
         }
     }

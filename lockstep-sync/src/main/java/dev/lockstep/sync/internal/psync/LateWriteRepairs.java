@@ -55,14 +55,15 @@ final class LateWriteRepairs {
                 && !suspectKeys.addPrecautionary(command.database(), command.args())
                 && !hasWarnedOfSkips) {
             hasWarnedOfSkips = true;
-            warnOfSkippedPrecaution(session.context(), "too many keys await repair");
+            warnOfSkippedPrecaution(session.context(), "too many keys are waiting to be copied again");
         }
     }
 
     static void warnOfSkippedPrecaution(CopyContext context, String reason) {
         context.warnings()
-                .accept("Not all results of commands such as LMOVE, SUNIONSTORE and HINCRBY are read again, because "
-                        + reason + ". They can differ only if their inputs have a TTL. If so, run lockstep verify");
+                .accept("Some results of commands such as LMOVE, SUNIONSTORE and HINCRBY are not re-read from"
+                        + " the source, because " + reason
+                        + ". They can only differ if their input keys have a TTL; in that case, run lockstep verify");
     }
 
     private boolean canRead(DatabaseKey key) throws InterruptedException {
@@ -80,9 +81,10 @@ final class LateWriteRepairs {
                 session.context()
                         .warnings()
                         .accept(
-                                "Keys that expire in the target before a write reaches them may differ, because "
-                                        + e.getMessage()
-                                        + ". Grant the source's user +dump +pexpiretime +memory|usage +multi +exec, and run lockstep verify");
+                                "Keys that expire on the target before a write reaches them may differ from the"
+                                        + " source, because " + e.getMessage()
+                                        + ". Grant the source user +dump +pexpiretime +memory|usage +multi +exec, and run"
+                                        + " lockstep verify");
             } catch (RetryLaterException e) {
                 hasTestedRead = false;
                 nextReadNanos = session.context().nowNanos() + READ_RETRY_NANOS;

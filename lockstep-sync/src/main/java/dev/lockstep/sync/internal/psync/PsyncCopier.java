@@ -14,6 +14,7 @@ import dev.lockstep.sync.internal.source.AbandonmentWatcher;
 import dev.lockstep.sync.internal.source.PsyncSourceFactory;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Shard;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -82,11 +83,11 @@ public final class PsyncCopier implements SourceCopier {
         } else if (source.isSharded()) {
             // The records do not match the current shards. This makes the supervisor start a new full copy of all
             // shards.
-            coverage.markOrderLost(mismatchReason);
+            coverage.markOrderLost(Message.verbatim(mismatchReason));
         } else {
-            throw new SyncException("The target was copied to from another source: " + mismatchReason
-                    + ". Delete its keys that begin with "
-                    + context.metadataKeys().prefix() + " for a new full copy");
+            throw new SyncException("The target holds a copy of a different source: " + mismatchReason
+                    + ". To start a new full copy, delete the target's keys with the prefix "
+                    + context.metadataKeys().prefix());
         }
         if (source.isSharded()) {
             supervisor.start();
@@ -116,7 +117,7 @@ public final class PsyncCopier implements SourceCopier {
                 Spool.remove(folder);
             }
         } catch (IOException e) {
-            throw new SyncException("The spool in " + folder + " cannot be removed: " + e, e);
+            throw new SyncException("Cannot delete the spool directory " + folder + ": " + e, e);
         }
     }
 
@@ -181,7 +182,7 @@ public final class PsyncCopier implements SourceCopier {
 
     /** Why the order between the shards' streams is not known any more; null if it is. */
     @Nullable
-    String orderLostReason() {
+    Message orderLostReason() {
         return coverage.orderLostReason();
     }
 
@@ -282,7 +283,7 @@ public final class PsyncCopier implements SourceCopier {
     }
 
     /** Reports for every shard why it does not advance. */
-    void reportBlocked(String reason) {
+    void reportBlocked(Message reason) {
         shardCopies.forEach(copy -> copy.reportBlocked(reason));
     }
 

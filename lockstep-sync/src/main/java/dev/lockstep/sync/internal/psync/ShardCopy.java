@@ -23,6 +23,7 @@ import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.sync.internal.source.AbandonmentWatcher;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.time.Duration;
@@ -75,11 +76,11 @@ final class ShardCopy extends CopyThread {
     private final AtomicReference<@Nullable String> divergenceReason = new AtomicReference<>();
 
     /** What the full copy waits for at the barrier; empty if it does not wait. */
-    private volatile String barrierWaitReason = "";
+    private volatile Message barrierWaitReason = Message.EMPTY;
 
     private final DatabaseMixing targetMixing = new DatabaseMixing();
     private int consecutiveDivergences;
-    private volatile String stallReason = "";
+    private volatile Message stallReason = Message.EMPTY;
     private volatile boolean isDrained;
 
     private final StreamFollower.Owner followerOwner = new StreamFollower.Owner() {
@@ -104,7 +105,7 @@ final class ShardCopy extends CopyThread {
         }
 
         @Override
-        public void onStalled(String reason) {
+        public void onStalled(Message reason) {
             if (!reason.equals(stallReason)) {
                 LOG.debug(
                         "Source shard {} is {}",
@@ -174,14 +175,14 @@ final class ShardCopy extends CopyThread {
         return progress.toLane(sourceOffset, phase -> blockedReason(phase, hasOtherReplicationId), stallReason);
     }
 
-    private String blockedReason(SyncProgress.Phase phase, boolean hasOtherReplicationId) {
-        String receiveProblem = receiver.stallReason(phase);
-        String waitReason = barrierWaitReason;
+    private Message blockedReason(SyncProgress.Phase phase, boolean hasOtherReplicationId) {
+        Message receiveProblem = receiver.stallReason(phase);
+        Message waitReason = barrierWaitReason;
         if (!waitReason.isEmpty()) {
-            return receiveProblem.isEmpty() ? waitReason : waitReason + "; " + receiveProblem;
+            return Message.join(Message.Separator.SEMICOLON, waitReason, receiveProblem);
         }
         return receiveProblem.isEmpty() && hasOtherReplicationId && phase == SyncProgress.Phase.LIVE
-                ? "the source has begun another history"
+                ? Message.of("sync.source.id-changed")
                 : receiveProblem;
     }
 
@@ -202,7 +203,7 @@ final class ShardCopy extends CopyThread {
     }
 
     /** Reports why this copy, which has been stopped, is not restarted yet. */
-    void reportBlocked(String reason) {
+    void reportBlocked(Message reason) {
         progress.setPhase(ShardRecord.Phase.DIVERGED);
         reportTransientFailure(reason);
     }
@@ -234,8 +235,8 @@ final class ShardCopy extends CopyThread {
         } else if (coverage == null) {
             super.onExit(new OperatorNeededException(String.valueOf(reason.getMessage()), reason));
         } else {
-            reportTransientFailure(String.valueOf(reason.getMessage()));
-            coverage.markOrderLost(String.valueOf(reason.getMessage()));
+            reportTransientFailure(Message.from(reason));
+            coverage.markOrderLost(Message.from(reason));
         }
     }
 
@@ -255,7 +256,8 @@ final class ShardCopy extends CopyThread {
                     && record != null) {
                 divergenceReason.compareAndSet(
                         null,
-                        "the target moved slots of several databases atomically, and Valkey may then apply writes to the wrong database");
+                        "the target migrated slots atomically with several databases in use, and Valkey may"
+                                + " then apply writes to the wrong database");
             }
             if (record != null && divergenceReason.get() != null) {
                 markDiverged(store, record);
@@ -275,7 +277,7 @@ final class ShardCopy extends CopyThread {
                 } else {
                     divergenceReason.set(null); // the target has no record to invalidate
                 }
-                throw new RetryLaterException("the copy differs: " + e.getMessage());
+                throw new RetryLaterException(Message.of("sync.copy.diverged", Message.from(e)));
             }
         } catch (IOException e) {
             throw CopySession.unusableSpool(shardNumber, e);
@@ -307,9 +309,10 @@ final class ShardCopy extends CopyThread {
         if (!suspectKeys.hasUpstreamValue() && ++consecutiveDivergences > MAX_DIVERGENCES) {
             throw new OperatorNeededException(
                     "Source shard " + shardNumber + " was copied from scratch " + MAX_DIVERGENCES
-                            + " times, and differs again: " + reason + ". Does somebody else write to the target?");
+                            + " times, and the target has diverged again: " + reason
+                            + ". Check whether another client writes to the target");
         }
-        LOG.warn("Source shard {} is copied anew: {}", shardNumber, reason);
+        LOG.warn("Starting a new full copy of source shard {}: {}", shardNumber, reason);
     }
 
     /**
@@ -413,7 +416,7 @@ final class ShardCopy extends CopyThread {
         try {
             checks.awaitOtherShards(reason -> barrierWaitReason = reason);
         } finally {
-            barrierWaitReason = "";
+            barrierWaitReason = Message.EMPTY;
         }
     }
 
@@ -422,8 +425,8 @@ final class ShardCopy extends CopyThread {
             throws RetryLaterException, InterruptedException {
         SlotView slots = migrations.takeover().awaitOtherShards();
         if (migrations.takeover().hasImportedSinceSnapshot()) {
-            String reason = "the new shard has imported more slots since its snapshot";
-            receiver.abandon(generation, reason);
+            Message reason = Message.of("sync.slots.imported-since-snapshot");
+            receiver.abandon(generation, reason.toString());
             throw new RetryLaterException(reason);
         }
         return slots;

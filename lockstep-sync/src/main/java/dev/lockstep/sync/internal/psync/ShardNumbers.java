@@ -88,7 +88,8 @@ record ShardNumbers(
                 return fresh(
                         shards,
                         member,
-                        "the source has forgotten the shard that had the slots " + formatRanges(record.slots()));
+                        "the shard that owned slots " + formatRanges(record.slots())
+                                + " is no longer part of the source");
             }
         }
         Map<Integer, Shard> numbered = new TreeMap<>();
@@ -148,7 +149,7 @@ record ShardNumbers(
             }
             Integer owner = owner(numbered, slot);
             if (claims.size() > 1 && (owner == null || !claims.contains(owner))) {
-                return fresh(shards, member, "slot " + slot + " moved between shards while sync was not watching");
+                return fresh(shards, member, "slot " + slot + " moved between shards while sync was not running");
             }
             Integer holder = claims.size() == 1 ? claims.get(0) : owner;
             if (holder != null) {

@@ -12,6 +12,7 @@ import dev.lockstep.sync.internal.source.SourceState;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.StreamStart;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import java.io.IOException;
 import java.time.Duration;
@@ -41,11 +42,11 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
     /** The generation that the source last refused to continue. */
     private volatile @Nullable Generation refusedGeneration;
 
-    private volatile String lastError = "";
+    private volatile Message lastError = Message.EMPTY;
     /**
      * Why the last snapshot did not arrive; empty once one has. Unlike {@code lastError}, it is not cleared when the next attempt starts.
      */
-    private volatile String snapshotError = "";
+    private volatile Message snapshotError = Message.EMPTY;
 
     private volatile boolean snapshotArriving;
     private volatile @Nullable String stopReason;
@@ -87,7 +88,7 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
             next.setAppliedOffset(maxAppliedOffset);
         }
         if (decision == ResumeDecision.REQUEST_STREAM && started) {
-            source.reconnect("the target stands elsewhere");
+            source.reconnect("the target is at a different replication offset");
         }
         start();
         return new Resumed(decision, next);
@@ -95,7 +96,7 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
 
     private Generation requestStream(ShardRecord record, @Nullable Generation current) throws IOException {
         if (current != null) {
-            spool.abandon(current, "the target stands elsewhere");
+            spool.abandon(current, "the target is at a different replication offset");
         }
         return spool.beginStream(new StreamStart(record.replicationId(), record.offset(), record.database()));
     }
@@ -155,15 +156,14 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
             checkStopped();
             wait(100);
         }
-        throw new RetryLaterException("no snapshot has begun to arrive within " + TIMEOUT.toSeconds() + " s"
-                + (lastError.isEmpty() ? "" : ": " + lastError));
+        throw new RetryLaterException(Message.join(Message.Separator.COLON, Message.of("sync.psync.snapshot-timeout", TIMEOUT.toSeconds()), lastError));
     }
 
     /** @throws RetryLaterException if this generation has been replaced by another one */
     void requireCurrent(Generation generation) throws RetryLaterException {
         checkStopped();
         if (!isCurrent(generation)) {
-            throw new RetryLaterException(snapshotError.isEmpty() ? "the source began a new full copy" : snapshotError);
+            throw new RetryLaterException(snapshotError.isEmpty() ? Message.of("sync.psync.full-resync") : snapshotError);
         }
     }
 
@@ -174,7 +174,7 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
     private void checkStopped() {
         String reason = stopReason;
         if (reason != null) {
-            throw new OperatorNeededException("Sync no longer receives from the source: " + reason);
+            throw new OperatorNeededException("Replication from the source has stopped: " + reason);
         }
     }
 
@@ -210,13 +210,13 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
     }
 
     /** Why the data for a phase of the copy does not arrive, as text for the user; empty if it does, or if that is not known. */
-    String stallReason(SyncProgress.Phase phase) {
-        String reason = lastError.isEmpty() ? snapshotError : lastError;
+    Message stallReason(SyncProgress.Phase phase) {
+        Message reason = lastError.isEmpty() ? snapshotError : lastError;
         return switch (phase) {
             case CONNECTING -> reason;
-            case FULL_COPY -> "";
+            case FULL_COPY -> Message.EMPTY;
             case CATCH_UP, LIVE ->
-                isStreaming() ? "" : "no stream from the source" + (reason.isEmpty() ? "" : ": " + reason);
+                isStreaming() ? Message.EMPTY : Message.join(Message.Separator.COLON, Message.of("sync.psync.no-stream"), reason);
         };
     }
 
@@ -225,9 +225,9 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
             Generation generation, @Nullable Generation former, NodeAddress node, String reason) {
         if (former != null) {
             refusedGeneration = former;
-            LOG.info("A new full copy begins, because {}", reason);
+            LOG.info("Starting a new full copy, because {}", reason);
         }
-        lastError = "";
+        lastError = Message.EMPTY;
         snapshotArriving = true;
         notifyAll();
     }
@@ -235,16 +235,16 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
     @Override
     public void onSnapshotReceived(Generation generation) {
         snapshotArriving = false;
-        snapshotError = "";
+        snapshotError = Message.EMPTY;
     }
 
     @Override
     public void onStreamResumed(Generation generation, NodeAddress node) {
-        snapshotError = "";
+        snapshotError = Message.EMPTY;
     }
 
     @Override
-    public void onDisconnected(String reason) {
+    public void onDisconnected(Message reason) {
         lastError = reason;
         if (snapshotArriving) {
             snapshotArriving = false;
@@ -253,12 +253,12 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
     }
 
     @Override
-    public void onRefused(String reason) {
+    public void onRefused(Message reason) {
         lastError = reason;
     }
 
     @Override
-    public void onPaused(String reason) {
+    public void onPaused(Message reason) {
         lastError = reason;
     }
 

@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.sync.internal.source.SourceNodes;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import java.util.List;
@@ -60,7 +61,7 @@ final class ShardSupervisor {
         try (nodes) {
             while (true) {
                 Thread.sleep(POLL_MILLIS);
-                String orderLostReason = copier.orderLostReason();
+                Message orderLostReason = copier.orderLostReason();
                 if (orderLostReason != null) {
                     startOver(orderLostReason);
                 }
@@ -112,7 +113,7 @@ final class ShardSupervisor {
         try {
             return nodes.readSlots(shard);
         } catch (RetryLaterException | SlotsMovedException e) {
-            LOG.debug("Source shard {} cannot be asked: {}", shard, e.getMessage());
+            LOG.debug("Cannot query source shard {}: {}", shard, e.getMessage());
             nodes.close();
             return null;
         }
@@ -137,15 +138,15 @@ final class ShardSupervisor {
                 new TargetStore(primaries).deleteShardRecord(copy.number());
                 copier.remove(copy);
             } catch (RetryLaterException e) {
-                LOG.info("Source shard {} is to be forgotten: {}", copy.number(), e.getMessage());
+                LOG.info("Cannot delete the target's record of source shard {} yet: {}", copy.number(), e.getMessage());
             }
         }
     }
 
-    private void startOver(String reason) throws InterruptedException {
-        LOG.warn("All source shards get a new full copy: {}", reason);
+    private void startOver(Message reason) throws InterruptedException {
+        LOG.warn("Starting a new full copy of all source shards: {}", reason);
         copier.stopAll();
-        copier.reportBlocked("a new full copy begins, since " + reason);
+        copier.reportBlocked(Message.of("sync.copy.starting-over", reason));
         while (!deleteRecords() || !slotsAreStable()) {
             Thread.sleep(POLL_MILLIS);
         }
@@ -158,7 +159,7 @@ final class ShardSupervisor {
             new TargetStore(primaries).deleteAllShardRecords();
             return true;
         } catch (RetryLaterException e) {
-            LOG.info("What the target remembers is to be forgotten: {}", e.getMessage());
+            LOG.info("Cannot delete the target's shard records yet: {}", e.getMessage());
             return false;
         }
     }
@@ -177,15 +178,14 @@ final class ShardSupervisor {
                     if (!view.isStable()
                             || !view.owned().equals(SlotRange.toSet(shard.slots()))
                             || nodes.isImportingAtomically(shard.name())) {
-                        copier.reportBlocked("slots of source shard " + shard.name()
-                                + " are moving; a new full copy begins when they have stopped");
+                        copier.reportBlocked(Message.of("sync.slots.migrating-before-new-copy", shard.name()));
                         return false;
                     }
                 }
             }
             return true;
         } catch (RetryLaterException | SlotsMovedException e) {
-            copier.reportBlocked(String.valueOf(e.getMessage()));
+            copier.reportBlocked(Message.from(e));
             nodes.close();
             return false;
         }

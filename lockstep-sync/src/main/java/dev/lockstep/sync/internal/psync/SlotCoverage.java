@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -77,7 +78,7 @@ final class SlotCoverage {
     private final Map<Integer, Handoff> handoffs = new ConcurrentHashMap<>();
     private final Set<String> failedExports = ConcurrentHashMap.newKeySet();
 
-    private volatile @Nullable String orderLostReason;
+    private volatile @Nullable Message orderLostReason;
 
     /** Adds a shard with its slots. */
     synchronized void addShard(int shardNumber, String shardName, BitSet slots) {
@@ -123,7 +124,7 @@ final class SlotCoverage {
     /** @throws RetryLaterException if the shard has just been removed */
     synchronized ShardViews views(int shardNumber) throws RetryLaterException {
         if (!states.containsKey(shardNumber)) {
-            throw new RetryLaterException("a source shard has left");
+            throw new RetryLaterException(Message.of("sync.slots.shard-left"));
         }
         return stateOf(shardNumber).views;
     }
@@ -156,7 +157,7 @@ final class SlotCoverage {
     private ShardState stateOf(int shardNumber) {
         ShardState state = states.get(shardNumber);
         if (state == null) {
-            throw new IllegalStateException("Nobody knows lane " + shardNumber);
+            throw new IllegalStateException("Unknown source shard " + shardNumber);
         }
         return state;
     }
@@ -233,7 +234,7 @@ final class SlotCoverage {
         ShardState state = stateOf(shardNumber);
         state.awaitedOffsets = offsets;
         if (!haveReached(offsets) && isAwaited(shardNumber, shardNumber, states.size())) {
-            throw new SlotsMovedException("the source moved slots to and fro while the copy was behind");
+            throw new SlotsMovedException(Message.of("sync.slots.moved-back"));
         }
         return await(offsets, nanoClock, timeoutNanos);
     }
@@ -265,13 +266,13 @@ final class SlotCoverage {
     }
 
     /** Records that the order between the streams is no longer known. */
-    void markOrderLost(String reason) {
+    void markOrderLost(Message reason) {
         orderLostReason = reason;
     }
 
     /** Why the order is not known any more; null if it is. */
     @Nullable
-    String orderLostReason() {
+    Message orderLostReason() {
         return orderLostReason;
     }
 }

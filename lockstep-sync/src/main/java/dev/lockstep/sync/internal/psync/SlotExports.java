@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.key.SlotImport;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.util.BitSet;
@@ -158,7 +159,7 @@ final class SlotExports {
         if (slot >= 0 && coverage.completedImportOf(slot) == null) {
             Ownership current = ownershipAfter(marker);
             if (findImport(current, slot) == null && !current.keptSlots.get(slot)) {
-                throw new SlotsMovedException("slot " + slot + " moved atomically, and its new owner lacks that move");
+                throw new SlotsMovedException(Message.of("sync.slots.import-missing", slot));
             }
         }
     }
@@ -214,7 +215,7 @@ final class SlotExports {
                 .filter(slots -> slots.get(slot))
                 .findFirst()
                 .orElseThrow(() ->
-                        new SlotsMovedException("slot " + slot + " has left its shard, and no other shard has it"));
+                        new SlotsMovedException(Message.of("sync.slots.unowned", slot)));
         for (int other : coverage.shardNames().keySet()) {
             BitSet theirSlots =
                     current.view.others().getOrDefault(coverage.views(other).primaryId(), new BitSet());
@@ -252,7 +253,7 @@ final class SlotExports {
     private void awaitStream(long sinceNanos) throws RetryLaterException, InterruptedException {
         callbacks.onWaiting();
         if (session.context().nowNanos() - sinceNanos > TIMEOUT_NANOS) {
-            throw new SlotsMovedException("slots have moved, and the end of that move did not reach the spool");
+            throw new SlotsMovedException(Message.of("sync.slots.migration-end-missing"));
         }
         Thread.sleep(POLL_MILLIS);
     }

@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.sync.internal.source.SourceNodes;
+import dev.lockstep.topology.Message;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -103,8 +104,7 @@ final class SlotGate {
             // and the shard holds exactly the slots that it owns. readOwnView() queries the shard's primary for its
             // slots.
             if (isFlush(command) && !MovedSlotDecision.mayFlush(takeover.readOwnView(), coverage.slots(shardNumber))) {
-                throw new SlotsMovedException("source shard " + coverage.shardName(shardNumber)
-                        + " was flushed while slots were on their way");
+                throw new SlotsMovedException(Message.of("sync.slots.flushed", coverage.shardName(shardNumber)));
             }
             onlyDeletes &= ReplicatedCommand.isDelete(args);
             for (int keyIndex : command.keyPositions().indexesOrEmpty(args)) {
@@ -124,7 +124,7 @@ final class SlotGate {
                         takeover.readOwnView(), slots, unit.endOffset(), coverage.lastTransferOffset(shardNumber))
                 : null;
         if (removal == MovedSlotDecision.ORDER_UNKNOWN) {
-            throw new SlotsMovedException("the target lost what was removed from a slot before it was given away");
+            throw new SlotsMovedException(Message.of("sync.slots.deletes-lost"));
         }
         if (removal == MovedSlotDecision.SKIP) {
             return false;

@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.topology.Message;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.Objects;
@@ -103,8 +104,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
                 || session.slots().get().isEmpty()) {
             lastCompleteNanos = nowNanos;
         } else if (nowNanos - lastCompleteNanos > FINAL_BYTES_TIMEOUT_NANOS) {
-            throw new SlotsMovedException("source shard " + coverage.shardName(session.shardNumber())
-                    + " gave away its last slot before all its writes had arrived");
+            throw new SlotsMovedException(Message.of("sync.slots.last-slot-left", coverage.shardName(session.shardNumber())));
         }
         return isSettled;
     }
@@ -146,7 +146,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
     @Override
     public void checkHealth() throws RetryLaterException, InterruptedException {
         if (isStopped.getAsBoolean()) {
-            throw new RetryLaterException("it is being stopped");
+            throw new RetryLaterException(Message.of("sync.copy.stopping"));
         }
         session.checkHealth(generation);
         publishProgress();

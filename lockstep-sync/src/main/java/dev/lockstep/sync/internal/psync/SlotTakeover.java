@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.sync.internal.key.SlotImport;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -117,9 +118,7 @@ final class SlotTakeover {
         MovedSlotDecision.Views views = readViews(slots);
         for (int slot : slots) {
             if (MovedSlotDecision.of(views, slot) == MovedSlotDecision.ORDER_UNKNOWN) {
-                throw new SlotsMovedException("slot " + slot + " did not go from source shard "
-                        + coverage.shardName(coverage.holder(slot)) + " to " + coverage.shardName(shardNumber)
-                        + ", where something was done to it (offset " + offset + ")");
+                throw new SlotsMovedException(Message.of("sync.slots.unexpected-write", slot, coverage.shardName(coverage.holder(slot)), coverage.shardName(shardNumber), offset));
             }
         }
         awaitHolders(views);
@@ -144,8 +143,7 @@ final class SlotTakeover {
                 takeOverMigrated(views, slots::get);
                 startNanos = nanoClock.getAsLong();
             } else if (nanoClock.getAsLong() - startNanos > RECHECK_NANOS) {
-                throw new SlotsMovedException("slots that source shard " + coverage.shardName(shardNumber)
-                        + " imported atomically moved on before the copy had followed them");
+                throw new SlotsMovedException(Message.of("sync.slots.moved-again", coverage.shardName(shardNumber)));
             } else {
                 Thread.sleep(GOSSIP_MILLIS); // the former owner learns of the change by gossip
             }
@@ -158,8 +156,7 @@ final class SlotTakeover {
                         && (migration.sourceId().isEmpty()
                                 || migration.sourceId().equals(handoff.formerPrimaryId())));
         if (!isFollowed || coverage.failedExports().contains(migration.name())) {
-            throw new SlotsMovedException("source shard " + coverage.shardName(shardNumber)
-                    + " imported slots atomically, and the copy could not follow their former primary up to that move");
+            throw new SlotsMovedException(Message.of("sync.slots.former-owner-lost", coverage.shardName(shardNumber)));
         }
         callbacks.onKeysInherited();
     }
@@ -178,7 +175,7 @@ final class SlotTakeover {
             return latestOwnView.slots();
         } catch (SlotsMovedException e) {
             if (coverage.slots(shardNumber).isEmpty()) {
-                throw new RetryLaterException("nothing is left to be copied: " + e.getMessage());
+                throw new RetryLaterException(Message.of("sync.slots.nothing-left", Message.from(e)));
             }
             throw e;
         }
@@ -243,7 +240,7 @@ final class SlotTakeover {
                     .replicationId()
                     .equals(replicationId)) {
                 throw new RetryLaterException(
-                        "source shard " + shard + " failed over while another one takes its slots");
+                        Message.of("sync.slots.export-failover", shard));
             }
         }
     }
@@ -285,7 +282,7 @@ final class SlotTakeover {
             // The gained keys may have grace, but this copy is writing true times. Reconnect, so that it catches up
             // again and removes the grace.
             if (mayHaveGrace && !callbacks.delaysExpiry()) {
-                throw new RetryLaterException("slots came from a shard that had not caught up");
+                throw new RetryLaterException(Message.of("sync.slots.from-lagging-shard"));
             }
         }
     }
@@ -350,7 +347,7 @@ final class SlotTakeover {
             if (ownView.owned().stream()
                     .anyMatch(slot ->
                             otherView.owned().get(slot) && !otherView.migratesOrMigratedTo(slot, ownView.id()))) {
-                throw new RetryLaterException("a source shard has not heard yet that its slots have moved");
+                throw new RetryLaterException(Message.of("sync.slots.stale-view"));
             }
         }
         awaitHolders(new MovedSlotDecision.Views(ownView, Map.of(), holderViews));
@@ -366,7 +363,7 @@ final class SlotTakeover {
         for (long startNanos = nanoClock.getAsLong(); !log.readAhead(ownPosition()); Thread.sleep(GOSSIP_MILLIS)) {
             callbacks.onWaiting();
             if (nanoClock.getAsLong() - startNanos > RECHECK_NANOS) {
-                throw new RetryLaterException("the stream after the snapshot of a new shard has not arrived yet");
+                throw new RetryLaterException(Message.of("sync.slots.new-shard-stream"));
             }
         }
         return log.hasCompletedImportUpTo(ownPosition().offset());
@@ -383,7 +380,7 @@ final class SlotTakeover {
         gone.andNot(readOwnView().ownedOrImporting());
         if (!gone.isEmpty()) {
             throw new SlotsMovedException(
-                    "slots left source shard " + coverage.shardName(shardNumber) + " during its full copy");
+                    Message.of("sync.slots.left-during-copy", coverage.shardName(shardNumber)));
         }
     }
 
@@ -397,12 +394,11 @@ final class SlotTakeover {
         reconcile(readViews(Set.of()), Long.MAX_VALUE);
         SlotView ownView = readOwnView();
         if (!ownView.isStable() || nodes.isImportingAtomically(coverage.shardName(shardNumber))) {
-            throw new RetryLaterException("slots of source shard " + coverage.shardName(shardNumber)
-                    + " are moving; a full copy begins when they have stopped");
+            throw new RetryLaterException(Message.of("sync.slots.migrating-before-copy", coverage.shardName(shardNumber)));
         }
         if (!ownView.owned().equals(coverage.slots(shardNumber))) {
             throw new SlotsMovedException(
-                    "source shard " + coverage.shardName(shardNumber) + " owns other slots than before");
+                    Message.of("sync.slots.changed", coverage.shardName(shardNumber)));
         }
     }
 }

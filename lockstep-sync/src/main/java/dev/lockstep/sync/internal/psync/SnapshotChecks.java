@@ -15,6 +15,7 @@ import dev.lockstep.sync.internal.sink.SourceProcess;
 import dev.lockstep.sync.internal.sink.TargetSweep;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import java.util.BitSet;
@@ -83,7 +84,7 @@ final class SnapshotChecks {
      *
      * @param onWaiting during a long wait, repeatedly receives a message that names a pending shard
      */
-    void awaitOtherShards(Consumer<String> onWaiting) throws RetryLaterException, InterruptedException {
+    void awaitOtherShards(Consumer<Message> onWaiting) throws RetryLaterException, InterruptedException {
         long startNanos = context.nowNanos();
         String reportedShard = "";
         for (List<String> pendingShards = barrier.pollPendingShards();
@@ -96,7 +97,7 @@ final class SnapshotChecks {
                         ? reportedShard
                         : pendingShards.get(pendingShards.size() - 1);
                 onWaiting.accept(
-                        "the full copy begins when all source shards have been checked; it waits for " + reportedShard);
+                        Message.of("sync.copy.awaiting-checks", reportedShard));
             }
             Thread.sleep(POLL_MILLIS);
         }
@@ -123,7 +124,7 @@ final class SnapshotChecks {
         }
         if (hasRecordedLoss || !isSameSource(stored, primaryWhenLive)) {
             try {
-                guard.check(session.shardNumber(), "with a new history", missingKeyCounter(inspector));
+                guard.check(session.shardNumber(), "with a new replication ID", missingKeyCounter(inspector));
             } catch (SourceLostDataException e) {
                 // the source may have its data back at the next start
                 session.source().abandon(generation, "the source has lost its data");
@@ -147,8 +148,8 @@ final class SnapshotChecks {
         }
         // The unchanged process proves nothing about a snapshot with another replication ID.
         if (!session.reader().position().replicationId().equals(generation.replicationId())) {
-            session.source().abandon(generation, "it has another history");
-            throw new RetryLaterException("the snapshot does not have the history of the source's primary");
+            session.source().abandon(generation, "the replication ID has changed");
+            throw new RetryLaterException(Message.of("sync.psync.snapshot-id"));
         }
         return true;
     }
@@ -193,7 +194,7 @@ final class SnapshotChecks {
         }
         if (session.reader().keyCount() > metadataKeyCount) {
             session.source().abandon(generation, "the source was empty");
-            throw new RetryLaterException("the source was empty, and has keys now, which are asked for");
+            throw new RetryLaterException(Message.of("sync.source.no-longer-empty"));
         }
         passBarrier(); // an empty shard must not block the other shards
         session.progress().onSourceEmpty();
@@ -217,7 +218,7 @@ final class SnapshotChecks {
                 : session.reader().findMappingConflicts(context.selection());
         if (conflicts != null) {
             throw new OperatorNeededException(
-                    "The copy stops, because " + conflicts + ". " + KeyMapping.CONFLICT_ADVICE);
+                    "The copy stopped because " + conflicts + ". " + KeyMapping.CONFLICT_ADVICE);
         }
     }
 

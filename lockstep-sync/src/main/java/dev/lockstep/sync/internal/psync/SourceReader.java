@@ -16,6 +16,7 @@ import dev.lockstep.sync.internal.sink.SourceProcess;
 import dev.lockstep.sync.internal.source.KeyConflicts;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.internal.Keyspace;
 import java.nio.ByteBuffer;
@@ -46,8 +47,8 @@ final class SourceReader implements AutoCloseable {
         final transient DatabaseKey key;
 
         ValueTooLargeException(DatabaseKey key, long bytes) {
-            super("the " + key + " has " + bytes + " bytes, more than the " + MAX_VALUE_BYTES
-                    + " up to which a key is copied by itself");
+            super("the " + key + " is " + bytes + " bytes, which exceeds the limit of " + MAX_VALUE_BYTES
+                    + " bytes for copying a single key");
             this.key = key;
         }
     }
@@ -138,7 +139,7 @@ final class SourceReader implements AutoCloseable {
             done = true;
             return values;
         } catch (OperatorNeededException e) {
-            throw new DivergenceException("the source does not let keys be read one by one: " + e.getMessage());
+            throw new DivergenceException("the source does not allow reading individual keys: " + e.getMessage());
         } finally {
             if (!done) {
                 close();
@@ -300,7 +301,7 @@ final class SourceReader implements AutoCloseable {
     private static Position positionIn(Reply info) throws RetryLaterException {
         Position position = info.primaryPosition();
         if (position == null) {
-            throw new RetryLaterException("the source shard has another primary");
+            throw new RetryLaterException(Message.of("sync.source.primary-changed"));
         }
         return position;
     }

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.psync.LiveDecision.Stage;
+import dev.lockstep.topology.Message;
 import java.util.concurrent.TimeUnit;
 
 /** Explains to the user why the copy of a shard does not become live (catch up with its source). Confined to one thread. */
@@ -26,7 +27,7 @@ final class StallDetector {
     private long lastCheckNanos;
     private long lastBacklogBytes;
     private long lastCrossSlotNanos;
-    private String lastReason = "";
+    private Message lastReason = Message.EMPTY;
 
     /** @param nowNanos monotonic nanoseconds */
     StallDetector(long backlogBytes, long nowNanos) {
@@ -36,10 +37,10 @@ final class StallDetector {
     }
 
     /** The reason as text for the user; empty if there is none. */
-    String stallReason(State state, long nowNanos) {
+    Message stallReason(State state, long nowNanos) {
         if (state.stage() == Stage.LIVE) {
             lastLiveNanos = nowNanos;
-            lastReason = "";
+            lastReason = Message.EMPTY;
         } else if (nowNanos - lastCheckNanos >= CHECK_INTERVAL_NANOS) {
             lastReason = diagnose(state, nowNanos);
         } else {
@@ -51,34 +52,30 @@ final class StallDetector {
         return lastReason;
     }
 
-    private String diagnose(State state, long nowNanos) {
+    private Message diagnose(State state, long nowNanos) {
         LiveDecision.StreamStatus stream = state.stream();
         if (state.stage() != Stage.DELAYING || (stream.repairsNeedGrace() && stream.isKeepingUp())) {
             if (nowNanos - lastLiveNanos < SLOW_STAGE_NANOS) {
-                return "";
+                return Message.EMPTY;
             }
             return state.stage() == Stage.RESTORING
-                    ? "the copy scans the target for the expiry times of its keys, and is live after that"
-                    : "the copy reads keys again that may have expired too early in the target, and is live after that";
+                    ? Message.of("sync.lag.restoring-ttls")
+                    : Message.of("sync.lag.rereading");
         }
         if (!stream.isStreaming()) {
-            return ""; // the replication connection reports its own problem
+            return Message.EMPTY; // the replication connection reports its own problem
         }
         if (stream.isKeepingUp()) {
             return stream.slotsSettled()
-                    ? "the stream has not come as far as the source's primary, or the primary does not answer."
-                            + " Check the primary, its replicas, and the network to them"
-                    : "slots of the source shard are moving, and the copy is live after that."
-                            + " If no resharding runs, close them with redis-cli --cluster fix";
+                    ? Message.of("sync.lag.stream-behind")
+                    : Message.of("sync.lag.slots-migrating");
         }
         if (state.backlogBytes() < lastBacklogBytes) {
-            return "";
+            return Message.EMPTY;
         }
         // Blame cross-slot commands if they took more than half of the time since the last check.
         return 2 * (state.crossSlotNanos() - lastCrossSlotNanos) > nowNanos - lastCheckNanos
-                ? "the copy does not keep up: each command across slots, such as RENAME or LMOVE, takes up to three"
-                        + " round trips to the target. Give its keys one hash tag, or run sync near the target"
-                : "the copy does not keep up: the source writes faster than the target takes it."
-                        + " Check --rate, the network to the target, and the load of the target and of this machine";
+                ? Message.of("sync.lag.cross-slot")
+                : Message.of("sync.lag.write-rate");
     }
 }

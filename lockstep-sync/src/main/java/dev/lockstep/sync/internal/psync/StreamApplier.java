@@ -22,6 +22,7 @@ import dev.lockstep.sync.internal.sink.MemoryBudget;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.topology.Message;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -270,7 +271,7 @@ final class StreamApplier {
     /** After a long wait, keys may expire in the target before their writes arrive, unless the planner is extending expiry times. */
     private void requireNotLate(long waitStartNanos) throws RetryLaterException {
         if (slotGate != null && !planner.delaysExpiry() && slotGate.hasWaitedLong(waitStartNanos)) {
-            throw new RetryLaterException("what waited for another source shard is late now");
+            throw new RetryLaterException(Message.of("sync.slots.waited-too-long"));
         }
     }
 

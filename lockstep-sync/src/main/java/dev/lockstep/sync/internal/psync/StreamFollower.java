@@ -13,6 +13,7 @@ import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.source.PrimaryTimeline;
 import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.topology.Message;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
@@ -44,7 +45,7 @@ final class StreamFollower {
         void onCaughtUp();
 
         /** Called repeatedly with the reason why the copy does not become live; empty if there is none. */
-        void onStalled(String reason);
+        void onStalled(Message reason);
 
         /** Called repeatedly with whether reception is suspended, and nothing that has arrived is left to apply or to record. */
         void setDrained(boolean drained);

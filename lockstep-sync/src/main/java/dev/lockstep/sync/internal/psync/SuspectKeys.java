@@ -102,7 +102,7 @@ final class SuspectKeys {
         commandKeys.forEach(key -> reports.add(new Report(key, missingFields)));
         if (logged.getAndIncrement() < MAX_LOGGED && !commandKeys.isEmpty()) {
             // Without the key's name, which may be a session's ID.
-            LOG.info("{}: {}; its key is copied again", command.args().name(), mismatch.reason());
+            LOG.info("{}: {}; copying its key again", command.args().name(), mismatch.reason());
         }
     }
 
@@ -150,7 +150,7 @@ final class SuspectKeys {
             long maxKeys = maxKeys();
             if (offsetBySuspectKey.size() > maxKeys) {
                 throw new DivergenceException("more than " + maxKeys + " keys would have to be copied one by one"
-                        + (maxKeys < MAX_KEYS ? ". A larger heap (-Xmx) has room for more" : ""));
+                        + (maxKeys < MAX_KEYS ? ". A larger heap (-Xmx) raises this limit" : ""));
             }
         }
     }

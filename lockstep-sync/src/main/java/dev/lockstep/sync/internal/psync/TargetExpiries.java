@@ -88,8 +88,9 @@ final class TargetExpiries {
         if (!hasLoggedOverflow && areEvictedKeysDue()) {
             hasLoggedOverflow = true;
             LOG.warn(
-                    "Source shard {} has more keys with a TTL than the heap can track. The copy stays exact, but sends more commands"
-                            + " to the target, and reads new keys with a TTL again from the source. A larger heap (-Xmx) avoids that",
+                    "Source shard {} has more keys with a TTL than can be tracked in the heap. The copy"
+                            + " remains exact, but sends more commands to the target and re-reads new keys with a"
+                            + " TTL from the source. Increase the heap (-Xmx) to avoid this",
                     session.shardNumber());
         }
         if (areEvictedKeysDue() && scanEndMillis != UNSCANNED && clock.nowMillis() >= nextRescanMillis) {

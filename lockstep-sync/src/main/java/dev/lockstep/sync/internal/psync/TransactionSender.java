@@ -12,6 +12,7 @@ import dev.lockstep.sync.internal.sink.SlotCheckpoint;
 import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.sync.internal.sink.Throttle;
+import dev.lockstep.topology.Message;
 import io.netty.buffer.ByteBuf;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -233,16 +234,17 @@ final class TransactionSender {
 
         Reply.Failure refusal = outcome.refusal();
         if (refusal != null && refusal.isTransient()) {
-            throw new RetryLaterException(primary.address() + " answered: " + refusal.text(), refusal.code());
+            throw new RetryLaterException(Message.of("sync.server.error", primary.address(), refusal.text()), refusal.code());
         }
         if (refusal != null) {
             throw new OperatorNeededException(
-                    primary.address() + " refused a command of the units up to offset " + transaction.endOffset() + ": "
-                            + refusal.text() + ". Nothing was left out; fix the cause, and start again");
+                    primary.address() + " rejected a command in the batch ending at replication offset "
+                            + transaction.endOffset() + ": " + refusal.text()
+                            + ". No write was skipped; fix the cause, and restart sync");
         }
         if (outcome.execError() != null) {
             throw new DivergenceException(
-                    "the transaction up to offset " + transaction.endOffset() + " went wrong: " + outcome.execError());
+                    "the transaction ending at offset " + transaction.endOffset() + " failed: " + outcome.execError());
         }
         suspectKeys.addReported();
         lateWrites.onCommitted(outcome.sent().checked(), outcome.sent().replies());

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.server;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import io.netty.buffer.ByteBuf;
 import java.util.ArrayDeque;
@@ -98,13 +99,13 @@ public final class ChangeFeed implements AutoCloseable {
             for (String text : commands) {
                 RespCommand command = RespCommand.of(text.split(" "));
                 if (connection.awaitOrError(feed.call(command), command) instanceof Reply.Failure failure) {
-                    throw failure.toRetryOrThrow(node + " answered " + text + " with: " + failure.text(), "");
+                    throw failure.toRetryOrThrow(Message.of("sync.server.rejected", node, text, failure.text()), "");
                 }
             }
             feed.notifiesDisconnect = true;
             // The listener was not notified of a disconnect before this point.
             if (link.isLost()) {
-                throw new RetryLaterException(node + " closed the connection on which it was to tell of changes");
+                throw new RetryLaterException(Message.of("sync.server.feed-closed", node));
             }
             started = true;
             return feed;
@@ -128,7 +129,7 @@ public final class ChangeFeed implements AutoCloseable {
     private CompletableFuture<Void> ping() {
         return call(PING).thenAccept(reply -> {
             if (reply instanceof Reply.Failure failure) {
-                throw new OperatorNeededException(link.node() + " answered PING with: " + failure.text());
+                throw new OperatorNeededException(link.node() + " rejected PING: " + failure.text());
             }
         });
     }
@@ -171,7 +172,7 @@ public final class ChangeFeed implements AutoCloseable {
                     listener.onKeyChanged(Integer.parseInt(channel.group(1)), name.bytes());
                 }
             } else if (unanswered.isEmpty()) {
-                throw new IllegalStateException("it sent a reply without a request");
+                throw new IllegalStateException("the server sent an unsolicited reply");
             } else {
                 unanswered.remove().complete(reply);
             }
@@ -201,7 +202,7 @@ public final class ChangeFeed implements AutoCloseable {
     }
 
     private OperatorNeededException noAnswer(String reason) {
-        return new OperatorNeededException("No answer from " + link.node() + ": " + reason);
+        return new OperatorNeededException(Message.of("sync.server.no-response", link.node(), reason));
     }
 
     @Override

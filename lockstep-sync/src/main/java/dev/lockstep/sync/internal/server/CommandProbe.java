@@ -76,7 +76,7 @@ public final class CommandProbe {
                 if (!e.isConnectionLost() || !respondsToPing(access, node)) {
                     throw e;
                 }
-                reason = node + " closes the connection when it gets " + command;
+                reason = node + " closes the connection when it receives " + command;
             }
             if (tries == MAX_ATTEMPTS) {
                 return reason;
@@ -100,7 +100,7 @@ public final class CommandProbe {
     /** For an {@link Attempt}: throws if the reply is an error. */
     public static void requireSuccess(Reply reply, NodeAddress node, String command) {
         if (reply instanceof Reply.Failure failure) {
-            throw new ErrorReplyException(node + " answered " + command + " with: " + failure.text(), failure.text());
+            throw new ErrorReplyException(node + " rejected " + command + ": " + failure.text(), failure.text());
         }
     }
 

@@ -26,7 +26,7 @@ final class DeadPrimaryDisconnector implements TopologyListener {
         for (Shard shard : before.shards()) {
             Node primary = shard.primary();
             if (primary != null && isReplaced(primary, after)) {
-                close(primary.address(), "that primary is gone, and another has taken over");
+                close(primary.address(), "the primary is unreachable, and another node has been promoted");
             }
         }
     }

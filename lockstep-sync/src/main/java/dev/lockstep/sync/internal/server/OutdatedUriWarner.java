@@ -43,11 +43,11 @@ final class OutdatedUriWarner implements TopologyListener {
         return ShardNodes.formerPrimaries(shard, seeds)
                 .findFirst()
                 .map(former -> former.reachable()
-                        ? former.address() + " answers as a primary again, but this command has moved on to "
+                        ? former.address() + " is responding as a primary again, but this command has switched to "
                                 + primary.address() + ". If your application uses " + former.address()
-                                + ", restart this command now. If not, make that server a replica"
-                        : primary.address() + " has taken over from " + former.address()
-                                + ". Before the next start, make the URI lead to the new primary")
+                                + ", restart this command now. Otherwise make that server a replica"
+                        : primary.address() + " was promoted in place of " + former.address()
+                                + ". Update the URI to point to the new primary before the next start")
                 .orElse("");
     }
 }

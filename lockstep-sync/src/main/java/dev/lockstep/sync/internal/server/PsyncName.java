@@ -43,7 +43,7 @@ public final class PsyncName {
     private static String checked(String name) {
         if (name.isBlank()) {
             throw new IllegalArgumentException(
-                    "The name of the PSYNC command is empty; expected the name that the source gave it");
+                    "The PSYNC command name must not be empty; expected the name configured on the source");
         }
         return name.strip();
     }

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.server;
 
 import dev.lockstep.sync.internal.failure.ErrorReplyException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
@@ -123,7 +124,7 @@ public sealed interface Reply {
          * @param advice is appended to the message if the error is permanent
          * @throws ErrorReplyException if it is permanent
          */
-        public RetryLaterException toRetryOrThrow(String message, String advice) {
+        public RetryLaterException toRetryOrThrow(Message message, String advice) {
             if (!isTransient()) {
                 throw new ErrorReplyException(message + advice, text);
             }

@@ -144,7 +144,7 @@ final class ReplyDecoder {
             return null;
         }
         if (buffer[bulkLength] != '\r' || buffer[bulkLength + 1] != '\n') {
-            throw malformed("a string that does not end after the " + bulkLength + " bytes that were announced");
+            throw malformed("a bulk string longer than its declared length of " + bulkLength + " bytes");
         }
         bulk = null;
         return new Reply.Bulk(Arrays.copyOf(buffer, bulkLength));
@@ -167,7 +167,7 @@ final class ReplyDecoder {
         int length = lineLength;
         lineLength = 0;
         if (length < 3 || line[length - 2] != '\r') {
-            throw malformed("a line of " + length + " bytes that does not end with a carriage return and a line feed");
+            throw malformed("a line of " + length + " bytes that does not end with CRLF");
         }
         return parseLine(length - 2);
     }
@@ -208,7 +208,7 @@ final class ReplyDecoder {
                     return count < 0 ? Reply.Nil.NIL : new Reply.Many(List.of());
                 }
                 if (openArrays.size() == MAX_DEPTH) {
-                    throw malformed("arrays within arrays, more than " + MAX_DEPTH + " deep");
+                    throw malformed("arrays nested more than " + MAX_DEPTH + " levels deep");
                 }
                 openArrays.addLast(new OpenArray(count));
                 return null;
@@ -236,7 +236,7 @@ final class ReplyDecoder {
     private int length(int end, int max, String kind) {
         long length = number(end);
         if (length < -1 || length > max) {
-            throw malformed("the announcement of " + kind + " of length " + length + "; at most " + max);
+            throw malformed(kind + " of length " + length + "; the maximum is " + max);
         }
         return (int) length;
     }
@@ -245,12 +245,13 @@ final class ReplyDecoder {
         try {
             return Long.parseLong(text(end));
         } catch (NumberFormatException e) {
-            throw malformed("a line that begins with '" + (char) line[0] + "' and holds no number");
+            throw malformed("a '" + (char) line[0] + "' line without a valid number");
         }
     }
 
     private static OperatorNeededException malformed(String actual) {
-        return new OperatorNeededException("Expected a reply of a Redis server in RESP2, got " + actual
-                + ". Is this the port of a Redis or Valkey server, with or without TLS as the URI says?");
+        return new OperatorNeededException("Expected a RESP2 reply, got " + actual
+                + ". Check that the port belongs to a Redis or Valkey server, and that the URI matches"
+                + " its TLS setting");
     }
 }

@@ -31,8 +31,8 @@ public record ScanPage(String cursor, List<byte[]> keys) {
         List<Reply> parts = reply.elements();
         String cursor = parts.size() == 2 ? parts.get(0).string() : null;
         if (cursor == null) {
-            throw new OperatorNeededException(node
-                    + " answered SCAN without a cursor; expected a cursor and keys. Is it a Redis or Valkey server?");
+            throw new OperatorNeededException("Unexpected reply to SCAN from " + node
+                    + ": expected a cursor and a list of keys. Check that it is a Redis or Valkey server");
         }
         return new ScanPage(cursor, parts.get(1).bulks());
     }

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.server;
 
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
@@ -174,7 +175,7 @@ public final class ServerAccess implements AutoCloseable {
         shards().stream()
                 .flatMap(Shard::nodes)
                 .filter(node -> !node.reachable())
-                .forEach(node -> disconnector.close(node.address(), "it does not answer"));
+                .forEach(node -> disconnector.close(node.address(), "it is not responding"));
     }
 
     /** Opens a short-lived connection to a node. */
@@ -268,7 +269,7 @@ public final class ServerAccess implements AutoCloseable {
             connected = true;
             return open;
         } catch (TimeoutException e) {
-            throw new RetryLaterException("no connection to " + node + " within " + timeout.toMillis() + " ms");
+            throw new RetryLaterException(Message.of("sync.server.connect-timeout", node, timeout.toMillis()));
         } catch (ExecutionException e) {
             throw RetryLaterException.of(e);
         } finally {

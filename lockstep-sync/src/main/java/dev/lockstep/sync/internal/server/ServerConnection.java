@@ -4,6 +4,7 @@ import dev.lockstep.sync.internal.command.RespBuffer;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.ErrorReplyException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Keyspace;
 import io.netty.buffer.ByteBuf;
@@ -82,7 +83,7 @@ public final class ServerConnection implements AutoCloseable {
             return reply.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
         } catch (TimeoutException e) {
             throw new RetryLaterException(
-                    node() + " did not answer " + command.name() + " within " + timeout.toMillis() + " ms");
+                    Message.of("sync.server.command-timeout", node(), command.name(), timeout.toMillis()));
         } catch (ExecutionException e) {
             throw RetryLaterException.of(e);
         }
@@ -92,7 +93,7 @@ public final class ServerConnection implements AutoCloseable {
     public Reply requireSuccess(Reply reply, RespCommand command) throws RetryLaterException {
         if (reply instanceof Reply.Failure failure) {
             throw failure.toRetryOrThrow(
-                    node() + " answered " + command.name() + " with: " + failure.text(), advice(command, failure));
+                    Message.of("sync.server.rejected", node(), command.name(), failure.text()), advice(command, failure));
         }
         return reply;
     }
@@ -106,11 +107,11 @@ public final class ServerConnection implements AutoCloseable {
             return "";
         }
         if (failure.text().matches("(?s).*access.* keys?\\b.*")) {
-            return "; let its user access the keys of the data, and those of Lockstep with ~lockstep:*";
+            return "; grant the user access to the data keys, and to the keys of Lockstep with ~lockstep:*";
         }
         String name =
                 command.argEquals(0, "CLIENT") && command.argCount() > 1 ? "CLIENT " + command.text(1) : command.name();
-        return "; grant its user the permission to call " + name;
+        return "; grant the user permission to run " + name;
     }
 
     /** Sends a command, and waits as {@link #await} does. */
@@ -164,10 +165,10 @@ public final class ServerConnection implements AutoCloseable {
                 // the loop checks whether bytes have moved meanwhile
             } catch (ExecutionException e) {
                 throw RetryLaterException.unanswered(
-                        String.valueOf(RetryLaterException.of(e).getMessage()));
+                        Message.from(RetryLaterException.of(e)));
             }
         }
-        throw RetryLaterException.unanswered(node() + " has not answered for " + timeout.toMillis() + " ms");
+        throw RetryLaterException.unanswered(Message.of("sync.server.silent", node(), timeout.toMillis()));
     }
 
     /** {@link #sendAll} and {@link #awaitAll}. */

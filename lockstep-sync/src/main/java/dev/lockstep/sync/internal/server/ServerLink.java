@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.server;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -383,7 +384,7 @@ public final class ServerLink {
             return false;
         }
         if (first == null) {
-            abort("it sent a reply without a request");
+            abort("the server sent an unsolicited reply");
             return false;
         }
         roundTrips.onReply();
@@ -422,7 +423,7 @@ public final class ServerLink {
     }
 
     private OperatorNeededException noReplyError() {
-        return new OperatorNeededException("No answer from " + node + ": " + reason());
+        return new OperatorNeededException(Message.of("sync.server.no-response", node, reason()));
     }
 
     ChannelHandler handler() {

@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.failure.ErrorReplyException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Tls;
 import dev.lockstep.topology.internal.Causes;
@@ -81,7 +82,7 @@ public final class ServerLinkOpener {
             return builder.build();
         } catch (IOException | GeneralSecurityException | IllegalArgumentException e) {
             throw new OperatorNeededException(
-                    "The certificates or the key for TLS cannot be used: " + RetryLaterException.describeCauses(e), e);
+                    Message.of("sync.server.tls-files", RetryLaterException.causesMessage(e)), e);
         }
     }
 
@@ -141,8 +142,7 @@ public final class ServerLinkOpener {
                 .connect(node.host(), node.port())
                 .addListener(connected -> {
                     if (!connected.isSuccess()) {
-                        attempt.fail("no connection to " + node + ": "
-                                + RetryLaterException.describeCauses(connected.cause()) + NameResolver.describe(node));
+                        attempt.fail(Message.of("sync.server.unreachable", node, RetryLaterException.causesMessage(connected.cause()), NameResolver.describe(node)));
                     }
                 });
         return attempt.result;
@@ -152,7 +152,7 @@ public final class ServerLinkOpener {
     private void logIn(ServerLink link, String name, Attempt attempt) {
         var unused = deployment.resolveCredentials().whenComplete((credentials, failure) -> {
             if (failure != null) {
-                attempt.failAndClose(link, RetryLaterException.describeCauses(failure));
+                attempt.failAndClose(link, RetryLaterException.causesMessage(failure));
             } else {
                 link.runOnLoop(() -> logIn(link, name, attempt, credentials));
             }
@@ -168,7 +168,7 @@ public final class ServerLinkOpener {
         String password = String.valueOf(credentials.getPassword());
         Consumer<Reply> authenticated = reply -> {
             if (reply instanceof Reply.Failure failure) {
-                attempt.failAndClose(link, "it refuses user '" + user + "'", failure);
+                attempt.failAndClose(link, Message.of("sync.server.auth-failed", user), failure);
             } else {
                 setName(link, name, attempt);
             }
@@ -187,7 +187,7 @@ public final class ServerLinkOpener {
         Consumer<Reply> named = reply -> {
             // A user without the right to name its connections may still use them. Only NOAUTH ends the attempt.
             if (reply instanceof Reply.Failure failure && failure.is(ErrorCode.NOAUTH)) {
-                attempt.failAndClose(link, "it asks for a password, and none is given", failure);
+                attempt.failAndClose(link, Message.of("sync.server.auth-required"), failure);
             } else {
                 attempt.succeed(link);
             }
@@ -214,22 +214,22 @@ public final class ServerLinkOpener {
 
         void timeOut(ServerLink link, long timeoutMillis) {
             if (!result.isDone()) {
-                failAndClose(link, "no answer within " + timeoutMillis + " ms (connectTimeout)");
+                failAndClose(link, Message.of("sync.server.handshake-timeout", timeoutMillis));
             }
         }
 
-        void failAndClose(ServerLink link, String reason) {
-            fail("no use of " + node + ": " + reason);
+        void failAndClose(ServerLink link, Message reason) {
+            fail(Message.of("sync.server.setup-failed", node, reason));
             link.close();
         }
 
-        void failAndClose(ServerLink link, String context, Reply.Failure error) {
+        void failAndClose(ServerLink link, Message context, Reply.Failure error) {
             result.completeExceptionally(
-                    new ErrorReplyException("no use of " + node + ": " + context + ": " + error.text(), error.text()));
+                    new ErrorReplyException(Message.of("sync.server.setup-rejected", node, context, error.text()), error.text()));
             link.close();
         }
 
-        void fail(String reason) {
+        void fail(Message reason) {
             result.completeExceptionally(new OperatorNeededException(reason));
         }
 
@@ -242,7 +242,7 @@ public final class ServerLinkOpener {
 
         @Override
         public void onClosed(String reason) {
-            fail("no use of " + node + ": " + reason);
+            fail(Message.of("sync.server.setup-failed", node, reason));
             if (succeeded()) {
                 delegate.onClosed(reason);
             }

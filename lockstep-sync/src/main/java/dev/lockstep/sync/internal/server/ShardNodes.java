@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.server;
 
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
@@ -11,7 +12,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -24,7 +24,7 @@ public final class ShardNodes {
     public static Node primary(Shard shard) throws RetryLaterException {
         Node primary = shard.primary();
         if (primary == null) {
-            throw new RetryLaterException("shard " + shard.name() + " has no primary");
+            throw new RetryLaterException(Message.of("sync.server.no-primary", shard.name()));
         }
         return primary;
     }
@@ -60,9 +60,8 @@ public final class ShardNodes {
     }
 
     /** Why none of these shards has a node to replicate from, as text for the user, with the first shard as an example. */
-    public static String whyNoneToReplicate(List<Shard> shards) {
-        return "neither the primary nor a replica that is in sync answers: "
-                + describe(shards.stream().limit(1).flatMap(Shard::nodes));
+    public static Message whyNoneToReplicate(List<Shard> shards) {
+        return Message.of("sync.server.none-to-replicate", describe(shards.stream().limit(1).flatMap(Shard::nodes)));
     }
 
     /** The seeds that last called themselves primaries, although the shard has another. They may not answer any more. */
@@ -87,12 +86,23 @@ public final class ShardNodes {
     }
 
     /** What is known of the nodes of a shard, as text for the user. */
-    public static String describe(Shard shard) {
+    public static Message describe(Shard shard) {
         return describe(shard.nodes());
     }
 
-    private static String describe(Stream<Node> known) {
-        String nodes = known.map(Node::toString).collect(Collectors.joining("; "));
-        return nodes.isEmpty() ? "no node of it is known" : nodes;
+    private static Message describe(Stream<Node> known) {
+        Message nodes = known.map(ShardNodes::describeNode).collect(Message.joining(Message.Separator.SEMICOLON));
+        return nodes.isEmpty() ? Message.of("sync.server.no-nodes") : nodes;
+    }
+
+    /** {@link Node#toString} in a form that can be translated. */
+    private static Message describeNode(Node node) {
+        ReplicationInfo info = node.info();
+        Message text = Message.verbatim(
+                node.address() + (info == null ? "" : " " + info.role() + " " + info.position().brief()));
+        if (info != null && !info.linkUp()) {
+            text = Message.of("sync.server.link-down", text);
+        }
+        return node.problem() == null ? text : Message.of("sync.server.node-problem", text, node.problemMessage());
     }
 }

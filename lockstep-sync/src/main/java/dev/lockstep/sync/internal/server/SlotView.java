@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.server;
 
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.NodeLine;
 import java.util.BitSet;
@@ -52,7 +53,7 @@ public record SlotView(
         try {
             return parse(String.valueOf(nodes.string()));
         } catch (IllegalArgumentException e) {
-            throw new RetryLaterException(node + " does not say which slots it owns: " + e.getMessage());
+            throw new RetryLaterException(Message.of("sync.server.slots-unknown", node, Message.from(e)));
         }
     }
 

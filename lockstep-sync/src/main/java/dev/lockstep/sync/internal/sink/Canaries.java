@@ -38,7 +38,7 @@ public final class Canaries {
 
     static final int SLOT_STRIDE = 64;
     private static final String DATA_LOST_MESSAGE =
-            "the target was emptied, or a server of it has come back without its data";
+            "the target was emptied, or one of its servers restarted without its data";
     private static final RespCommand MULTI = RespCommand.of("MULTI");
     private static final RespCommand EXEC = RespCommand.of("EXEC");
     private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -136,7 +136,7 @@ public final class Canaries {
         if (replies == null && nowNanos - lastPollNanos >= POLL_NANOS) {
             if (!expectedValue.equals(computeValue())) {
                 throw new DivergenceException(
-                        "the target has another server now, and does not show which writes that has");
+                        "the target server has changed, and it is unknown which writes the new server has");
             }
             lastPollNanos = nowNanos;
             pendingPoll = send("HGET", field);

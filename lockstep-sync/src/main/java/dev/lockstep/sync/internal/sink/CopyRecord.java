@@ -100,9 +100,9 @@ public record CopyRecord(
                 }
             } catch (IllegalArgumentException e) {
                 throw new OperatorNeededException(
-                        "The target's records of a copy say " + field + "=\"" + value
-                                + "\", which cannot be read. Delete the keys that begin with " + metadataKeys.prefix()
-                                + " for a new full copy",
+                        "Invalid value in the sync metadata on the target: " + field + "=\"" + value
+                                + "\". To start a new full copy, delete the keys with the prefix "
+                                + metadataKeys.prefix(),
                         e);
             }
         }
@@ -115,8 +115,8 @@ public record CopyRecord(
     private static int requireSupportedFormat(int format) {
         if (format > FORMAT_WITH_MEMBERS) {
             throw new OperatorNeededException(
-                    "The target's records of a copy have format " + format + "; this version knows up to "
-                            + FORMAT_WITH_MEMBERS + ". Continue with the newer version that wrote them");
+                    "The sync metadata on the target has format " + format + ", but this version supports up to "
+                            + FORMAT_WITH_MEMBERS + ". Use the newer Lockstep version that wrote it");
         }
         return format;
     }

@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.topology.Message;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -84,32 +85,30 @@ public final class CopyRegistry {
                 return entries.isEmpty()
                         ? null
                         : "The target holds the named copies " + entries.keySet()
-                                + ", whose keys this copy could remove."
-                                + " Give this one a name too, with --copy-name. If they were given up, "
-                                + removalAdvice(entries.keySet());
+                                + ", whose keys this copy could delete. Name this copy too, with --copy-name. If the"
+                                + " others are no longer used, " + removalAdvice(entries.keySet());
             }
             if (hasUnnamed) {
-                return "The target holds a copy without a name; expected only copies with --copy-name. Stop that one, delete"
-                        + " the target's keys that begin with " + MetadataKeys.PREFIX
-                        + ", and start it with a name too";
+                return "The target holds a copy without a name, which cannot be combined with --copy-name."
+                        + " Stop that copy, delete the target's keys with the prefix " + MetadataKeys.PREFIX
+                        + ", and restart it with a name too";
             }
             for (String name : otherNames(metadataKeys)) {
                 String other = String.valueOf(entries.get(name));
                 String example = SelectionOverlap.findCollision(selection, selectionOf(name, other));
                 if (example != null) {
                     return "The copy '" + metadataKeys.name() + "' could write the same keys as the copy '" + name
-                            + "' ("
-                            + other + "): " + example
-                            + ". Keep them apart with --map-prefix, such as =" + metadataKeys.name()
+                            + "' (" + other + "): " + example + ". Separate them with --map-prefix, such as ="
+                            + metadataKeys.name()
                             + ":, with --databases and --map-database, or with --include and --exclude. If '" + name
-                            + "' was given up, " + removalAdvice(Set.of(name));
+                            + "' is no longer used, " + removalAdvice(Set.of(name));
                 }
             }
             return null;
         }
 
         private static String removalAdvice(Set<String> names) {
-            return "run this at the target: HDEL '" + KEY + "' " + FIELD_PREFIX
+            return "run this on the target: HDEL '" + KEY + "' " + FIELD_PREFIX
                     + String.join(" " + FIELD_PREFIX, names);
         }
 
@@ -118,9 +117,9 @@ public final class CopyRegistry {
                 return KeySelection.parse(entry.substring(0, entry.indexOf(SOURCE_SEPARATOR)));
             } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
                 throw new OperatorNeededException(
-                        "The target says that the copy '" + name + "' takes \"" + entry
-                                + "\", which cannot be read. Use the"
-                                + " release that began that copy. If it was given up, " + removalAdvice(Set.of(name)),
+                        "Cannot parse the target's entry for the copy '" + name + "': \"" + entry
+                                + "\". Use the Lockstep version that started that copy. If it is no longer used, "
+                                + removalAdvice(Set.of(name)),
                         e);
             }
         }
@@ -146,7 +145,7 @@ public final class CopyRegistry {
         // An entry that is there already needs no check: each later copy was checked against it.
         for (int attempt = 0; !entry.equals(listing.entries().get(metadataKeys().name())); attempt++) {
             if (attempt == MAX_ATTEMPTS) {
-                throw new RetryLaterException("other processes kept changing the target's list of copies");
+                throw new RetryLaterException(Message.of("sync.target.registry-contended"));
             }
             node.call("WATCH", KEY, MetadataKeys.UNNAMED.leaseOwnerKey());
             requireNoConflict(read(node));

@@ -53,8 +53,8 @@ public record CutOverMark(KeySelection selection, Instant time, String copyName,
                         KeySelection.parse(field.getKey()), Instant.parse(parts[0]), parts[1], parts[2]));
             } catch (IllegalArgumentException | IndexOutOfBoundsException | DateTimeException e) {
                 throw new OperatorNeededException(
-                        "The target has the mark of a cut-over, which cannot be read. If no application uses the"
-                                + " target, run this there: DEL '" + MetadataKeys.cutOverMarksKey() + "'",
+                        "Cannot parse the cut-over marker on the target. If no application uses the target,"
+                                + " delete the marker with: DEL '" + MetadataKeys.cutOverMarksKey() + "'",
                         e);
             }
         }
@@ -83,9 +83,9 @@ public record CutOverMark(KeySelection selection, Instant time, String copyName,
                 .filter(mark -> mark.conflictsWith(options) && mark.time.isAfter(options.overwritesCutOverUpTo))
                 .max(Comparator.comparing(CutOverMark::time))
                 .map(mark -> "A cut-over ended the copy from " + mark.source + " to this target at " + mark.time
-                        + ", so the application may be using the target, and a copy would overwrite what it has"
-                        + " written there. Nothing was overwritten. Remove this sync from its supervisor. If the target is"
-                        + " to be overwritten, add --overwrite-cut-over " + mark.time)
+                        + ", so the application may be using the target, and a new copy would overwrite its"
+                        + " writes. Nothing was overwritten. Remove this sync from its process supervisor. To"
+                        + " overwrite the target, add --overwrite-cut-over " + mark.time)
                 .orElse(null);
     }
 }

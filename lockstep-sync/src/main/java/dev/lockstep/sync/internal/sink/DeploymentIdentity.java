@@ -71,7 +71,7 @@ public record DeploymentIdentity(Deployment.Mode mode, String name, Set<String> 
     static DeploymentIdentity parse(String text) {
         String[] parts = text.split(" ", -1);
         if (parts.length != 3) {
-            throw new IllegalArgumentException("'" + text + "' names no deployment");
+            throw new IllegalArgumentException("Invalid deployment identity '" + text + "'");
         }
         return new DeploymentIdentity(
                 Deployment.Mode.valueOf(parts[0]),

@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.sink.CopyMetadata.Field;
+import dev.lockstep.topology.Message;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -46,10 +47,7 @@ public final class EvictionDetector {
         for (ServerFacts server : primaries.readFacts()) {
             if (server.mayEvict() && server.number(EVICTED_KEYS) > 0) {
                 throw new RetryLaterException(
-                        "error: " + server.address() + " of the target has evicted keys (maxmemory-policy "
-                                + server.text("maxmemory_policy")
-                                + "), so the copy is incomplete. Set maxmemory-policy to noeviction there, and"
-                                + " raise maxmemory; then a new full copy begins");
+                        Message.of("sync.target.evicted", server.address(), server.text("maxmemory_policy")));
             }
         }
     }
@@ -114,7 +112,7 @@ public final class EvictionDetector {
         long evicted = current < baseline ? current : current - baseline; // CONFIG RESETSTAT begins again at 0
         if (evicted > 0) {
             throw new DivergenceException(
-                    String.format(Locale.ROOT, "%s of the target has evicted %,d keys", server.address(), evicted));
+                    String.format(Locale.ROOT, "target node %s has evicted keys (%,d so far)", server.address(), evicted));
         }
     }
 }

@@ -64,25 +64,27 @@ public final class ExistingKeys {
         if (counter.hasStagedKeys) {
             context.warnings()
                     .accept(
-                            "An unfinished load has left keys that begin with lockstep:load: in the target. Run it again, which removes them");
+                            "An unfinished load has left keys with the prefix lockstep:load: on the target. Run"
+                                    + " the load again to remove them");
         }
         if (counter.example != null) {
-            throw new SyncException("The target has " + (counter.keys < MAX_COUNTED_KEYS ? "" : "at least ")
-                    + String.format(Locale.ROOT, "%,d", counter.keys)
-                    + " keys already, such as '" + counter.example + "' (database " + counter.database
-                    + "), and " + operation.origin + "; expected none (--existing fail). "
+            throw new SyncException("The target already has " + (counter.keys < MAX_COUNTED_KEYS ? "" : "at least ")
+                    + String.format(Locale.ROOT, "%,d", counter.keys) + (counter.keys == 1 ? " key" : " keys")
+                    + ", such as '" + counter.example + "' (database " + counter.database + "), " + operation.origin
+                    + "; expected none (--existing fail). "
                     + (context.selection().isAll()
-                            ? "Empty it, or begin with --existing replace, which removes what the source does not have, or --existing wipe"
-                            : "Begin with --existing replace, which replaces the selected keys and leaves all others alone")
+                            ? "Empty the target, or use --existing replace (deletes keys that are not in the source)"
+                                    + " or --existing wipe"
+                            : "Use --existing replace, which replaces the selected keys and leaves all others unchanged")
                     + operation.advice);
         }
     }
 
     /** What needs the target to be empty, with its parts of the error message. */
     public enum Operation {
-        FIRST_COPY("no copy has brought them", ""),
-        COPY_OVER_OTHER_SOURCE("a copy from another source has brought them", ""),
-        LOAD("the files have not brought them", ". --existing keep adds only the keys that are missing");
+        FIRST_COPY("not written by an earlier sync", ""),
+        COPY_OVER_OTHER_SOURCE("copied from another source", ""),
+        LOAD("not loaded from these files", ". --existing keep adds only the keys that are missing");
 
         private final String origin;
         private final String advice;
@@ -120,7 +122,7 @@ public final class ExistingKeys {
             context.warnings()
                     .accept(String.format(
                             Locale.ROOT,
-                            "--existing replace first removes %s%,d keys of the target, such as '%s'",
+                            "--existing replace first deletes existing keys on the target (%s%,d), such as '%s'",
                             counter.keys < MAX_COUNTED_KEYS ? "" : "at least ",
                             counter.keys,
                             counter.example));
@@ -151,8 +153,8 @@ public final class ExistingKeys {
             countText = "all"; // the flush works even if a scan does not
         }
         context.warnings()
-                .accept("--existing wipe also removes " + countText
-                        + " keys of the target that are outside the selection. --existing replace leaves them alone");
+                .accept("--existing wipe also deletes target keys outside the selection (" + countText
+                        + " in total). --existing replace leaves them unchanged");
     }
 
     /**

@@ -38,8 +38,8 @@ public final class ExpiryGrace {
         }
         if (hasGrace(expireAtMillis)) {
             throw new OperatorNeededException(
-                    "A key expires at " + expireAtMillis + " ms, more than 35,000 years from now; expected less than "
-                            + GRACE_MILLIS + ". Give it a time that is sooner, or none");
+                    "A key expires at " + expireAtMillis + " ms, more than 35,000 years from now; the limit is "
+                            + GRACE_MILLIS + ". Shorten or remove its TTL");
         }
         return expireAtMillis + GRACE_MILLIS;
     }

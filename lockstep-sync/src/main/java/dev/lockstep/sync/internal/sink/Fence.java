@@ -88,11 +88,11 @@ public final class Fence {
         for (TargetNode primary : fenceFormerWriters(writer)) {
             String refusal = usesPermits ? permits.enforce(writer, primary, writer.clientName()) : null;
             if (refusal != null) {
-                warnings.accept(primary.address()
-                        + " of the target does not let sync end connections by CLIENT LIST and"
-                        + " CLIENT KILL, and " + refusal + ". So a write that the network delivers late, after a lost"
-                        + " connection, may be applied twice or overwrite a later one. Grant +client|list +client|kill, or"
-                        + " +watch; otherwise run lockstep verify after each lost connection");
+                warnings.accept("Target node " + primary.address()
+                        + " does not allow sync to close connections with CLIENT LIST and CLIENT KILL, and " + refusal
+                        + ". A write that is delayed in the network after a lost connection may therefore be"
+                        + " applied twice or overwrite a newer one. Grant +client|list +client|kill, or +watch;"
+                        + " otherwise run lockstep verify after each lost connection");
             }
         }
     }
@@ -153,7 +153,7 @@ public final class Fence {
             if (name != null && id != null && lease.isOfThisCopy(name) && isFormerWriter(name)) {
                 kills.add(kill(id));
                 if (!mayKill && !name.contains(WRITER_NUMBER_SEPARATOR)) {
-                    warnOfLateWrites(node, "the connection " + name + " of an older release");
+                    warnOfLateWrites(node, "the connection " + name + " of an older Lockstep version");
                 }
             }
         }
@@ -168,8 +168,8 @@ public final class Fence {
     }
 
     private void warnOfLateWrites(ServerConnection node, String connection) {
-        warnings.accept(node + " of the target refuses CLIENT KILL, so it may still execute writes of " + connection
-                + ". Compare the target with lockstep verify once that connection has ended there");
+        warnings.accept("Target node " + node + " rejects CLIENT KILL, so it may still execute writes from "
+                + connection + ". Run lockstep verify once that connection has closed on the server");
     }
 
     private static RespCommand kill(String id) {

@@ -249,12 +249,13 @@ final class FencedWrites implements ServerLink.RequestWrapper {
         failedCheck = null;
         receiver.accept(result);
         if (failure != null && !(result instanceof Reply.Failure)) {
-            close("it refused the check that fences each write: " + failure.text());
+            close("the server rejected the fencing check that guards each write: " + failure.text());
         }
     }
 
     private void closeWithoutPermit() {
-        close("it has no permit to write any more; another process has taken over, or the target was emptied");
+        close("this connection is no longer allowed to write: another process has taken over, or the"
+                + " target was emptied");
     }
 
     private void close(String reason) {

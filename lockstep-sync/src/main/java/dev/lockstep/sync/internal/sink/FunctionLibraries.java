@@ -57,7 +57,8 @@ public final class FunctionLibraries {
         Set<String> known = new HashSet<>();
         for (String name : names) {
             if (name == null) {
-                LOG.warn("Function libraries that only the target has are left there: one of the source has no name");
+                LOG.warn("Not deleting function libraries that exist only on the target: a library on the"
+                        + " source has no name");
                 return;
             }
             known.add(name);
@@ -73,7 +74,7 @@ public final class FunctionLibraries {
                 if (!wanted.contains(name)) {
                     node.call("FUNCTION", "DELETE", name);
                     LOG.info(
-                            "The function library {} was removed from the target: the source has none of that name",
+                            "Deleted the function library {} from the target, because it does not exist on the source",
                             name);
                 }
             }
@@ -86,7 +87,7 @@ public final class FunctionLibraries {
         try {
             libraries = node.call("FUNCTION", "LIST").elements();
         } catch (OperatorNeededException e) {
-            LOG.warn("Function libraries that only the target has are left there: {}", e.getMessage());
+            LOG.warn("Not deleting function libraries that exist only on the target: {}", e.getMessage());
             return names;
         }
         for (Reply library : libraries) {

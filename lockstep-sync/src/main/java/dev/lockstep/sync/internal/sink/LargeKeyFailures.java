@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.sink;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.topology.Message;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -32,14 +33,15 @@ public final class LargeKeyFailures {
         }
         String keyDescription = String.format(Locale.ROOT, "%s, about %,d MiB", key, Math.max(1, bytes >> 20));
         if (failureCounts.merge(key, 1, Integer::sum) < MAX_ATTEMPTS) {
-            return new RetryLaterException("the " + keyDescription + ", did not arrive: " + cause.getMessage());
+            return new RetryLaterException(Message.of("sync.target.large-key-failed", keyDescription, Message.from(cause)));
         }
         throw new OperatorNeededException(
-                MAX_ATTEMPTS + " attempts to copy the " + keyDescription + ", have failed; the last one: "
+                MAX_ATTEMPTS + " attempts to copy the " + keyDescription + ", have failed; last error: "
                         + cause.getMessage()
-                        + ". If the server needs longer for this value, raise the timeout in its URI. If it closes the connection, raise"
-                        + " its client-output-buffer-limit (source), or its client-query-buffer-limit and proto-max-bulk-len"
-                        + " (target). Or leave the key out with --exclude");
+                        + ". If the server needs more time for this value, raise the timeout in its URI. If it"
+                        + " closes the connection, raise its client-output-buffer-limit (source), or its"
+                        + " client-query-buffer-limit and proto-max-bulk-len (target). Or skip the key with"
+                        + " --exclude");
     }
 
     public void recordSuccess(DatabaseKey key) {

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.sink;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.topology.Message;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -48,7 +49,7 @@ public final class LeaseKeeper implements AutoCloseable {
             }
         } catch (RetryLaterException e) {
             keeper.close();
-            throw new OperatorNeededException("The target cannot be taken: " + e.getMessage(), e);
+            throw new OperatorNeededException("Cannot acquire the lease (write lock) on the target: " + e.getMessage(), e);
         } catch (RuntimeException | InterruptedException e) {
             keeper.close();
             throw e;
@@ -65,7 +66,7 @@ public final class LeaseKeeper implements AutoCloseable {
         byte[] samplePayload = node.call("DUMP", context.metadataKeys().leaseEpochKey(context.options().member))
                 .bytes();
         if (samplePayload == null) {
-            throw new RetryLaterException("what was written there is gone again");
+            throw new RetryLaterException(Message.of("sync.target.lease-vanished"));
         }
         context.setFacts(TargetFacts.query(node, context.target().isSharded(), samplePayload));
         // A copy that was removed from the target's list of named copies must not resume from its old progress.
@@ -125,7 +126,7 @@ public final class LeaseKeeper implements AutoCloseable {
                 Thread.sleep(RENEW_INTERVAL_MILLIS);
                 context.lease().renewAndTrackServers(connection());
             } catch (RetryLaterException e) {
-                LOG.info("The lease of the target could not be prolonged: {}", e.getMessage());
+                LOG.info("Cannot renew the lease (write lock) on the target: {}", e.getMessage());
                 disconnect();
             } catch (InterruptedException e) {
                 return;
@@ -161,7 +162,7 @@ public final class LeaseKeeper implements AutoCloseable {
                 context.fence().revokeOwnPermits(context);
             }
         } catch (RetryLaterException | RuntimeException e) {
-            LOG.info("The lease of the target ends by itself: {}", e.getMessage());
+            LOG.info("Cannot release the lease (write lock) on the target, so it will expire: {}", e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {

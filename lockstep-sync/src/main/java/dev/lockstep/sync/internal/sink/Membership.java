@@ -76,7 +76,8 @@ public final class Membership {
         if (ownAssignment == null) {
             return stored == null || stored.isEnded()
                     ? null
-                    : "This process no longer copies to the target: " + stored.memberCount() + " members do";
+                    : "This process no longer copies to the target: the copy is now split among sync"
+                            + " processes started with --member (" + stored.memberCount() + " in total)";
         }
         // A member whose assignment is missing: there was a cut-over, a takeover or a flush.
         if (stored == null) {
@@ -94,8 +95,9 @@ public final class Membership {
         }
         return ownAssignment.equals(stored)
                 ? null
-                : "Member " + options.member + " no longer copies to the target: another process has taken the copy"
-                        + " over, or has ended it. Start it again if the copy is to go on";
+                : "Member " + options.member
+                        + " no longer copies to the target: another process has taken over or ended the copy."
+                        + " Restart this process to continue the copy";
     }
 
     /** Stores a new assignment. The caller holds the lease of the whole copy, and has ended the previous assignment. */
@@ -214,7 +216,7 @@ public final class Membership {
     private static String conflictMessage(SlotAssignment assignment, String holder, CopyOptions options) {
         String difference = assignment.describeMismatch(options.eventualMember(), options);
         return "The " + holder + " copies to this target " + (difference == null ? "from another source" : difference)
-                + ". Give all members the same options. To change them, or to write there in another way, stop all"
-                + " members first";
+                + ". All members must use the same options. To change the options or the copy mode, stop"
+                + " all members first";
     }
 }

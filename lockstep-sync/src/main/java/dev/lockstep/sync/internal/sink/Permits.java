@@ -82,7 +82,7 @@ final class Permits {
                     node.requireSuccess(failure, probe.get(i));
                 }
                 node.callAll(List.of(RespCommand.of("UNWATCH"), RespCommand.of("UNLINK", permit)));
-                return "it refuses " + probe.get(i).name() + " too";
+                return "it also rejects " + probe.get(i).name();
             }
         }
         return replies.get(replies.size() - 1) instanceof Reply.Nil ? null : "its WATCH does not abort a transaction";

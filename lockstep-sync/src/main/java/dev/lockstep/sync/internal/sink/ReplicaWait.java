@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
@@ -163,8 +164,9 @@ public final class ReplicaWait {
         }
         if (replicas > 0) {
             throw new OperatorNeededException(
-                    primary.address() + " of the target has replicas, and answered WAIT with: " + failure.text()
-                            + ". Without WAIT a failover there could lose writes unseen; grant its user +wait");
+                    "Target node " + primary.address() + " has replicas, but rejected WAIT: " + failure.text()
+                            + ". Without WAIT, a failover of the target could silently lose writes; grant the user"
+                            + " +wait");
         }
         return true;
     }
@@ -185,11 +187,10 @@ public final class ReplicaWait {
                 return;
             }
             if (lost) {
-                throw new RetryLaterException("a connection to the target was lost while its replicas were waited for");
+                throw new RetryLaterException(Message.of("sync.target.wait-disconnected"));
             }
         } while (context.nowNanos() - startNanos < context.timeout().toNanos());
-        throw new RetryLaterException("replicas of the target lag behind by more than "
-                + context.timeout().toMillis() + " ms");
+        throw new RetryLaterException(Message.of("sync.target.replica-lag", context.timeout().toMillis()));
     }
 
     private void awaitReplies() throws RetryLaterException, InterruptedException {
@@ -198,7 +199,7 @@ public final class ReplicaWait {
                     .exceptionally(lost -> null)
                     .get(context.timeout().toNanos(), TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException e) {
-            throw new RetryLaterException("the target did not answer WAIT");
+            throw new RetryLaterException(Message.of("sync.target.wait-timeout"));
         }
     }
 }

@@ -179,7 +179,7 @@ public record ShardRecord(
         boolean isOlder = offset < latest.offset;
         if (copyId != latest.copyId || repairs < latest.repairs || (isOlder && !slots.equals(latest.slots))) {
             throw new DivergenceException(
-                    "a server of the target has come back with data that is too old to continue from");
+                    "a target server restarted with data that is too old to resume from");
         }
         ShardRecord earlier = isOlder ? this : latest;
         return earlier.withSnapshotPosition(Math.min(snapshotPosition, latest.snapshotPosition))
@@ -214,10 +214,10 @@ public record ShardRecord(
                     parseImports(fields.getOrDefault("imports", "")));
         } catch (IllegalArgumentException e) {
             throw new OperatorNeededException(
-                    "The target's record of source shard " + shardNumber + " says \"" + text
-                            + "\", which cannot be read ("
-                            + e.getMessage() + "). Was it written by a newer version? Delete the keys that begin with "
-                            + metadataKeys.prefix() + " for a new full copy",
+                    "Cannot parse the target's record of source shard " + shardNumber + ": \"" + text + "\" ("
+                            + e.getMessage()
+                            + "). It may have been written by a newer version. To start a new full copy, delete the"
+                            + " keys with the prefix " + metadataKeys.prefix(),
                     e);
         }
     }
@@ -225,7 +225,7 @@ public record ShardRecord(
     private static String field(Map<String, String> fields, String name) {
         String value = fields.get(name);
         if (value == null) {
-            throw new IllegalArgumentException("it has no " + name);
+            throw new IllegalArgumentException("missing field " + name);
         }
         return value;
     }
@@ -235,7 +235,7 @@ public record ShardRecord(
         for (String each : text.isEmpty() ? new String[0] : text.split(";", -1)) {
             String[] parts = each.split(":", -1);
             if (parts.length != 3) {
-                throw new IllegalArgumentException("an import is not NAME:SOURCE:SLOTS");
+                throw new IllegalArgumentException("invalid import entry: expected NAME:SOURCE:SLOTS");
             }
             imports.add(new SlotImport(parts[0], parts[1], parseRanges(parts[2])));
         }

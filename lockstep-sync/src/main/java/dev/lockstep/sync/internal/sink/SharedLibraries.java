@@ -70,9 +70,11 @@ public final class SharedLibraries {
                                         library.field("library_name").string())
                                 && !Arrays.equals(library.field("library_code").bytes(), code));
         return differs
-                ? "The target has a function library '" + name + "' with other code than the source's, and the copy '"
-                        + metadataKeys.name() + "' has not brought it. Give both the same code, or"
-                        + " run FUNCTION DELETE at the target if nobody needs it there, and start again"
+                ? "The function library '" + name
+                        + "' on the target differs from the source's, and was not created by the copy '"
+                        + metadataKeys.name()
+                        + "'. Make both identical, or run FUNCTION DELETE on the target if the library is"
+                        + " unused, and start again"
                 : null;
     }
 
@@ -88,7 +90,7 @@ public final class SharedLibraries {
         }
         if (command.argEquals(1, "RESTORE")) {
             throw new DivergenceException(
-                    "the source ran FUNCTION RESTORE, and the target has libraries of other copies");
+                    "the source ran FUNCTION RESTORE, and the target has function libraries from other copies");
         }
         if (!command.argEquals(1, "LOAD")) {
             return false;

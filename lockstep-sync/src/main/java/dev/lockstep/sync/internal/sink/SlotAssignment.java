@@ -71,7 +71,7 @@ public record SlotAssignment(String id, String sharedOptions, List<List<SlotRang
         String memberOptions = sharedOptionsOf(options);
         return sharedOptions.equals(memberOptions)
                 ? null
-                : "with (" + sharedOptions + "), and member " + member + " has (" + memberOptions + ")";
+                : "with the options (" + sharedOptions + "), but member " + member + " has (" + memberOptions + ")";
     }
 
     /**
@@ -85,10 +85,9 @@ public record SlotAssignment(String id, String sharedOptions, List<List<SlotRang
             return text == null ? null : parse(text);
         } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
             throw new OperatorNeededException(
-                    "The target's key " + metadataKeys.slotAssignmentKey()
-                            + " cannot be read. Use the release that wrote it. Or stop all"
-                            + " members, and delete the keys that begin with " + metadataKeys.prefix()
-                            + " for a new full copy",
+                    "Cannot parse the key " + metadataKeys.slotAssignmentKey()
+                            + " on the target. Use the Lockstep version that wrote it. Or, to start a new full copy,"
+                            + " stop all members and delete the keys with the prefix " + metadataKeys.prefix(),
                     e);
         }
     }
@@ -106,7 +105,7 @@ public record SlotAssignment(String id, String sharedOptions, List<List<SlotRang
             assignedCount += ranges.stream().mapToInt(SlotRange::size).sum();
         }
         if (assignedCount != KeySlot.COUNT || all.cardinality() != KeySlot.COUNT) {
-            throw new IllegalArgumentException("not every slot has exactly one member");
+            throw new IllegalArgumentException("every slot must be assigned to exactly one member");
         }
         return new SlotAssignment(lines[0], lines[2], slotsByMember);
     }

@@ -27,9 +27,9 @@ public record SlotCheckpoint(long copyId, long offset) {
                     Long.parseLong(stored.substring(colon + 1)));
         } catch (NumberFormatException e) {
             throw new OperatorNeededException(
-                    "A checkpoint in the target says \"" + stored
-                            + "\"; expected COPY:OFFSET. Somebody has written to a key that begins with "
-                            + metadataKeys.prefix() + ". Delete these keys for a new full copy",
+                    "Invalid checkpoint \"" + stored
+                            + "\" on the target; expected COPY:OFFSET. Another client has written to a key with the"
+                            + " prefix " + metadataKeys.prefix() + ". Delete these keys to start a new full copy",
                     e);
         }
     }

@@ -130,9 +130,9 @@ public final class SourceLossGuard {
         }
         if (hasRecordedLoss()) {
             throw new SourceLostDataException(
-                    "The copy in the target was stopped because its source had lost its data, and this"
-                            + " source is another one. Nothing was removed: the target may hold the last copy. To make it equal"
-                            + " to this source all the same, start with --accept-loss");
+                    "The copy to this target was stopped because its source had lost its data, and this is"
+                            + " a different source. Nothing was deleted: the target may hold the only remaining"
+                            + " copy. To overwrite it with this source anyway, start with --accept-loss");
         }
         return configuredAddress.equals(metadata.read(Field.SOURCE));
     }
@@ -153,8 +153,9 @@ public final class SourceLossGuard {
             if (2 * keys.missingAtSource() <= keys.total()) {
                 if (keys.missingAtSource() > 0) {
                     LOG.warn(
-                            "The source came back {}, and lacks {} of the {} keys that the target holds of the shard. They are"
-                                    + " removed, as is any other write that the source has lost",
+                            "The source came back {}, and is missing {} of the {} keys that the target holds for"
+                                    + " the shard. These keys are deleted from the target, along with any other writes that"
+                                    + " the source has lost",
                             restartDescription,
                             keys.missingAtSource(),
                             keys.total());
@@ -166,10 +167,11 @@ public final class SourceLossGuard {
         }
         throw new SourceLostDataException(String.format(
                 Locale.ROOT,
-                "The source %s has lost its data: it came back %s. A copy would remove %,d of the %,d keys"
-                        + " that the target holds of the shard, so nothing was changed. If you need those keys, move the application"
-                        + " to the target, or restore the source. After a restore, or if the keys were deleted on purpose while sync was"
-                        + " away, make the target equal to the source: start with --accept-loss",
+                "The source %s has lost its data: it came back %s. Syncing would delete %,d of the %,d"
+                        + " keys that the target holds for the shard, so nothing was changed. If you need those"
+                        + " keys, move the application to the target, or restore the source. After a restore, or"
+                        + " if the keys were deleted on purpose while sync was not running, start with"
+                        + " --accept-loss to make the target match the source",
                 primaryIn(lossEntry),
                 restartDescription,
                 keys.missingAtSource(),

@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ScanPage;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.SlotView;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.Keyspace;
 import java.nio.ByteBuffer;
@@ -111,7 +112,7 @@ public final class TargetKeyScan {
         if (remaining.isEmpty()
                 && primaries.isSharded()
                 && !slotsOfEach(primaries).equals(initialSlotsByNode)) {
-            throw slotsMovingError("");
+            throw slotsMovingError(Message.EMPTY);
         }
         return !remaining.isEmpty();
     }
@@ -188,21 +189,20 @@ public final class TargetKeyScan {
     private static BitSet slotsOf(TargetNode primary, Reply clusterNodes) throws RetryLaterException {
         SlotView view = SlotView.of(clusterNodes, primary.address());
         if (!view.isPrimary()) {
-            throw new RetryLaterException(primary.address() + " is not a primary of the target any more");
+            throw new RetryLaterException(Message.of("sync.target.not-primary", primary.address()));
         }
         if (!view.isStable()) {
             BitSet open = new BitSet();
             Stream.of(view.migrating(), view.importing())
                     .forEach(moves -> moves.keySet().forEach(open::set));
             throw slotsMovingError(
-                    ". " + primary.address() + " has the open slots " + SlotRange.text(SlotRange.of(open))
-                            + ". If no resharding runs, close them with redis-cli --cluster fix " + primary.address());
+                    Message.of("sync.target.open-slots", primary.address(), SlotRange.text(SlotRange.of(open)), primary.address()));
         }
         return view.owned();
     }
 
-    private static RetryLaterException slotsMovingError(String detail) {
+    private static RetryLaterException slotsMovingError(Message detail) {
         return RetryLaterException.slotsMoving(
-                "slots of the target are moving, and all of its keys can be looked at only after that" + detail);
+                Message.join(Message.Separator.PERIOD, Message.of("sync.target.slots-migrating"), detail));
     }
 }

@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.topology.Message;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.security.SecureRandom;
@@ -172,8 +173,8 @@ public final class TargetLease {
             throw new OperatorNeededException("Another process copies to this target"
                     + (metadataKeys.isNamed() ? " under the name '" + metadataKeys.name() + "'" : "")
                     + (options.member.isOnly() ? "" : " as member " + options.member) + ": " + holder
-                    + ". Stop that one first"
-                    + (options.member.isOnly() ? "" : ", or give this one another number"));
+                    + ". Stop that process first"
+                    + (options.member.isOnly() ? "" : ", or give this process a different member number"));
         }
         if (isRenewed) {
             LOG.info("Waiting for the {}, which prepares the target for all members", holder);
@@ -186,10 +187,10 @@ public final class TargetLease {
         if (rejection != null) {
             boolean isPromoted = epoch != 0 && isPromoted(node);
             if (isPromoted && options.promotes) {
-                throw new RetryLaterException("another command promotes it too");
+                throw new RetryLaterException("another command is already promoting the target");
             }
             lostReason = isPromoted
-                    ? "cut-over --source-lost has ended this copy. Remove this sync from its supervisor"
+                    ? "cut-over --source-lost has ended this copy. Remove this sync from its process supervisor"
                     : rejection;
             throwIfLost();
         }
@@ -221,8 +222,7 @@ public final class TargetLease {
             if (!(target.isSharded()
                     ? knownServers.matches(TargetIdentity.ofCluster(reply))
                     : owner.equals(reply.string()))) {
-                throw new RetryLaterException("a new connection to " + nodes.get(i)
-                        + " has reached a server that does not know of this copy");
+                throw new RetryLaterException(Message.of("sync.target.other-server", nodes.get(i)));
             }
         }
     }
@@ -236,13 +236,13 @@ public final class TargetLease {
             if (!hasOwnDataId(node) && !knownServers.matches(TargetIdentity.ofServers(node, target.isSharded()))) {
                 stopIfRejected(
                         node,
-                        node
-                                + " does not know of this copy, and is the target of another one; expected the server that was copied to so far. Check where the target's address leads");
+                        node + " has no record of this copy, and is the target of another copy; expected the same"
+                                + " server as before. Check which server the target address points to");
             }
             stopIfRejected(
                     node,
-                    "This process no longer copies to the target: " + (holder == null ? "a later one" : holder)
-                            + " does, since this one stood still, or was cut off, for longer than its lease");
+                    "This process no longer copies to the target: " + (holder == null ? "a newer process" : holder)
+                            + " took over, because this process was stalled or disconnected until its lease expired");
         }
         node.call("PEXPIRE", leaseKey, LEASE_MILLIS);
         stopIfRejected(node, membership.recheck(node));
@@ -286,8 +286,8 @@ public final class TargetLease {
                 && !isRecognisedAsTarget(node, servers)) {
             stopIfRejected(
                     node,
-                    node + " does not know of this copy, and holds other data; expected the server that was copied"
-                            + " to so far. " + pin.overwriteAdvice());
+                    node + " has no record of this copy, and holds other data; expected the same server as before. "
+                            + pin.overwriteAdvice());
         }
         knownServers = servers; // set before writing, or another thread would take those keys for foreign data
         return storedEpoch == null;

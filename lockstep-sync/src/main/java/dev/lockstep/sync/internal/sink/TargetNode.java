@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerLink;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.ErrorCode;
 import io.netty.buffer.ByteBuf;
@@ -53,7 +54,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
      * @param error null if the connection has failed
      * @param position of the refused item in the snapshot or stream; -1 if unknown
      */
-    public record WriteFailure(String reason, Reply.@Nullable Failure error, long position) {}
+    public record WriteFailure(Message reason, Reply.@Nullable Failure error, long position) {}
 
     /**
      * @param budget how many bytes may be unanswered before a send waits
@@ -89,7 +90,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     }
 
     public ServerLink link() {
-        return Objects.requireNonNull(link, "No connection was made");
+        return Objects.requireNonNull(link, "Not connected");
     }
 
     /** How many bytes may be unanswered. The first call registers this node for a share of the source shard's request budget. */
@@ -171,7 +172,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
                 .map(largest -> largeKeyFailures.recordFailure(
                         largest.getKey(),
                         largest.getValue(),
-                        RetryLaterException.unanswered(String.valueOf(cause.getMessage()))))
+                        RetryLaterException.unanswered(Message.from(cause))))
                 .orElse(cause);
     }
 
@@ -244,7 +245,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
 
     @Override
     public void onClosed(String reason) {
-        fail(new WriteFailure("the connection to " + address + " was lost: " + reason, null, -1));
+        fail(new WriteFailure(Message.of("sync.target.connection-lost", address, reason), null, -1));
     }
 
     private void await(BooleanSupplier condition) throws RetryLaterException, InterruptedException {
@@ -267,7 +268,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
         if (link != null && link.pollProgress()) { // a large batch may need longer than any timeout
             lastProgressNanos = nanoClock.getAsLong();
         } else if (nanoClock.getAsLong() - sinceNanos > timeout.toNanos()) {
-            throw RetryLaterException.unanswered(address + " has not answered for " + timeout.toMillis() + " ms");
+            throw RetryLaterException.unanswered(Message.of("sync.server.silent", address, timeout.toMillis()));
         }
     }
 

@@ -13,6 +13,7 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.server.ServerLink;
 import dev.lockstep.sync.internal.server.ShardNodes;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
@@ -81,8 +82,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         Topology topology = target.topology();
         for (Shard shard : topology.shards()) {
             if (shard.primary() == null || !shard.primary().reachable()) {
-                throw new RetryLaterException("shard " + shard.name() + " of the target has no primary that answers: "
-                        + ShardNodes.describe(shard));
+                throw new RetryLaterException(Message.of("sync.target.shard-unreachable", shard.name(), ShardNodes.describe(shard)));
             }
         }
         List<NodeAddress> owners = new ArrayList<>();
@@ -91,7 +91,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
                     ? topology.shardOf(slot)
                     : topology.shards().get(0);
             if (shard == null) {
-                throw new RetryLaterException("no shard owns slot " + slot + " of the target");
+                throw new RetryLaterException(Message.of("sync.target.slot-unowned", slot));
             }
             owners.add(ShardNodes.primary(shard).address());
         }
@@ -329,7 +329,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         for (TargetNode primary : all) {
             primary.throwIfFailed();
             if (topology != checkedTopology && target.shardOf(primary.address()) == null) {
-                throw new RetryLaterException(primary.address() + " is not a primary of the target any more");
+                throw new RetryLaterException(Message.of("sync.target.not-primary", primary.address()));
             }
         }
         checkedTopology = topology;

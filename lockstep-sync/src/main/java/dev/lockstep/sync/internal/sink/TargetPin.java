@@ -64,8 +64,8 @@ public final class TargetPin {
             return null;
         } catch (IOException e) {
             throw new OperatorNeededException(
-                    "The target's pin " + file + " cannot be read: " + e
-                            + ". Check where the target's address leads, then delete the file",
+                    "Cannot read the file " + file + ", which pins the target's identity: " + e
+                            + ". Check which server the target address points to, then delete the file",
                     e);
         }
     }
@@ -82,8 +82,9 @@ public final class TargetPin {
                 && node.call("HGETALL", options.selection.metadataKeys().recordsKey())
                         .elements()
                         .isEmpty()) {
-            return node + " holds keys, and another deployment answers at " + strays
-                    + "; expected one deployment to pin (--pin-target). Remove the wrong addresses from the target's URI";
+            return node + " holds keys, and a different deployment responds at " + strays
+                    + "; --pin-target requires a single deployment. Remove the wrong addresses from the"
+                    + " target URI";
         }
         // The keys are read first: a process that refills the target stores its IDs before any key.
         if (pinned == null
@@ -91,13 +92,12 @@ public final class TargetPin {
                 || pinned.matches(withStoredIds(TargetIdentity.ofServers(node, target.isSharded()), node))) {
             return null;
         }
-        return node
-                + " is not the pinned target, and holds keys; expected the deployment that was copied to so far (--pin-target)."
-                + " Check where the target's address leads. " + overwriteAdvice();
+        return node + " is not the pinned target (--pin-target), and holds keys; expected the same"
+                + " deployment as before. Check which server the target address points to. " + overwriteAdvice();
     }
 
     String overwriteAdvice() {
-        return "If it is to be overwritten, " + (options.pinsTarget ? "delete " + file + " and " : "") + "start again";
+        return "To overwrite it, " + (options.pinsTarget ? "delete " + file + " and " : "") + "start again";
     }
 
     synchronized OptionalLong dataId() {
@@ -123,7 +123,7 @@ public final class TargetPin {
     public synchronized void activate() {
         active = options.pinsTarget;
         if (active && pinned == null) {
-            LOG.info("The target has no pin yet under these addresses. It is pinned in {}", file);
+            LOG.info("The target is not yet pinned for these addresses. Recording its identity in {}", file);
         }
         save();
     }
@@ -138,12 +138,13 @@ public final class TargetPin {
             saveFailed = false;
         } catch (IOException e) {
             String message =
-                    "The target's pin " + file + " cannot be written: " + e + ". Make room, or choose another --spool";
+                    "Cannot write the file " + file + ", which pins the target's identity: " + e
+                            + ". Free up disk space, or choose another --spool";
             if (pinned == null) {
                 throw new OperatorNeededException(message, e);
             }
             if (!saveFailed) {
-                LOG.warn("{}. The earlier pin stays in force", message);
+                LOG.warn("{}. The previously pinned identity still applies", message);
             }
             saveFailed = true;
         }

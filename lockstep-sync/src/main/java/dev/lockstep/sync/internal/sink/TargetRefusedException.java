@@ -6,7 +6,7 @@ public final class TargetRefusedException extends RuntimeException {
     private final long place;
 
     TargetRefusedException(TargetNode.WriteFailure failure) {
-        super(failure.reason());
+        super(failure.reason().toString());
         this.place = failure.position();
     }
 

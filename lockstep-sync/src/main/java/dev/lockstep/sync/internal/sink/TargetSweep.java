@@ -12,6 +12,7 @@ import dev.lockstep.sync.internal.server.ExpiryQuery;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.spool.KeyList;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.KeySlot;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
@@ -276,8 +277,7 @@ public final class TargetSweep {
                 reply -> {
                     if (reply instanceof Reply.Failure failure) {
                         primary.fail(new TargetNode.WriteFailure(
-                                primary.address() + " answered " + new String(command, StandardCharsets.US_ASCII)
-                                        + " with: " + failure.text(),
+                                Message.of("sync.server.rejected", primary.address(), new String(command, StandardCharsets.US_ASCII), failure.text()),
                                 failure,
                                 -1));
                     }

@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.source.AbandonmentPolicy.Activity;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Role;
@@ -67,7 +68,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
     private final Map<NodeAddress, @Nullable String> primaryRunIds = new HashMap<>();
 
     private boolean addressHasMoved;
-    private volatile @Nullable String problem;
+    private volatile @Nullable Message problem;
 
     /**
      * Whether a flush is being held back. Stays set after {@link #problem} clears: if the application's server dies next, the target has
@@ -120,7 +121,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
             }
             poll();
         } catch (RuntimeException e) { // one odd reply must not freeze the verdict
-            LOG.warn("It could not be checked whether the source is abandoned: {}", e.toString());
+            LOG.warn("Cannot check whether the application has moved to another primary: {}", e.toString());
         }
     }
 
@@ -135,9 +136,8 @@ public final class AbandonmentWatcher implements AutoCloseable {
         pairs.keySet().retainAll(formerPrimaries.stream().map(Node::address).toList());
         pairs.values().removeIf(pair -> !pair.followed.equals(followed.address()));
         addressHasMoved = addressMoves.isAbandoned(followed);
-        String newProblem = addressHasMoved
-                ? followed.address() + " now leads to another primary, whose writes this copy lacks. Restart "
-                        + commandName + ", so that it follows the address"
+        Message newProblem = addressHasMoved
+                ? Message.of("sync.source.address-moved", followed.address(), commandName)
                 : null;
         for (Node former : formerPrimaries) {
             PrimaryPair pair =
@@ -153,9 +153,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
                 pairs.remove(former.address()); // otherwise an old flush would look recent when polling resumes
             }
             if (pair.policy.isAbandoned()) {
-                newProblem = former.address() + " is still a primary, and has writes that this copy of "
-                        + followed.address() + " lacks. If your application uses it, restart " + commandName
-                        + ". If not, make it a replica";
+                newProblem = Message.of("sync.source.two-primaries", former.address(), followed.address(), commandName);
             }
         }
         problem = newProblem;
@@ -185,7 +183,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
     }
 
     /** A message for the operator, with the cause and the remedy; null unless the followed server is abandoned. Never blocks. */
-    public @Nullable String problem() {
+    public @Nullable Message problem() {
         return problem;
     }
 
@@ -247,10 +245,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
 
     private RetryLaterException pausedException() {
         return new RetryLaterException(
-                "the copy is paused, so that a flush does not empty the target: "
-                        + (problem != null
-                                ? problem
-                                : "the source was flushed while another primary got the application's writes. To apply the flush, make that one a replica, or restart sync with the source's own address"));
+                Message.of("sync.source.flush-blocked", problem != null ? problem : Message.of("sync.source.flushed")));
     }
 
     /** Its connections end with the {@link ServerAccess}. */

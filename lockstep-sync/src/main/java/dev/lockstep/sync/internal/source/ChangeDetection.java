@@ -66,8 +66,7 @@ public record ChangeDetection(Kind kind, boolean certain, String fallbackReason)
                     return new ChangeDetection(
                             Kind.NONE,
                             false,
-                            noTracking + "; its notify-keyspace-events is '" + flags
-                                    + "', and would have to hold E and A");
+                            noTracking + "; its notify-keyspace-events is '" + flags + "', but must include E and A");
                 }
                 certain &= flags != null;
             }
@@ -111,16 +110,16 @@ public record ChangeDetection(Kind kind, boolean certain, String fallbackReason)
     /** A sentence for the user, without its full stop. */
     public String describe() {
         return switch (kind) {
-            case TRACKING -> "CLIENT TRACKING tells which keys change";
+            case TRACKING -> "Changed keys are detected with CLIENT TRACKING";
             case EVENTS ->
-                "Keyspace events tell which keys change (" + fallbackReason + ")"
+                "Changed keys are detected with keyspace events (" + fallbackReason + ")"
                         + (certain
                                 ? ""
-                                : ". The source does not show whether notify-keyspace-events holds E and A, so rounds read all"
-                                        + " keys again and again until events are seen to tell of every change");
+                                : ". Cannot check whether the source's notify-keyspace-events includes E and A, so all"
+                                        + " keys are rescanned continuously until events are confirmed to cover every change");
             case NONE ->
-                "Nothing tells which keys change (" + fallbackReason
-                        + "), so rounds read all keys again and again, and the target lags by a round";
+                "Changed keys cannot be detected (" + fallbackReason
+                        + "), so all keys are rescanned continuously, and the target lags by one full scan";
         };
     }
 }

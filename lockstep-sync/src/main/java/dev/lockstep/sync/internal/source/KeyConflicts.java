@@ -101,7 +101,7 @@ public final class KeyConflicts {
     }
 
     public static String describeCollision(byte[] key, int one, int other) {
-        return "the key '" + KeyText.abbreviate(key) + "' is in the databases " + Math.min(one, other) + " and "
-                + Math.max(one, other) + ", which become one";
+        return "the key '" + KeyText.abbreviate(key) + "' exists in both databases " + Math.min(one, other) + " and "
+                + Math.max(one, other) + ", which are mapped to the same target database";
     }
 }

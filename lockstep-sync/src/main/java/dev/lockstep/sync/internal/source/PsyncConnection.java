@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.SpoolFullException;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
@@ -209,7 +210,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
 
     private void leaveDetached() {
         owner.nodes().avoid(node);
-        onClosed(node + " no longer follows the primary of its shard");
+        close(Message.of("sync.psync.detached", node));
     }
 
     /** Returns whether it has ended the connection, because the snapshot must come from another node. */
@@ -227,7 +228,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
             keyMismatchReason = null;
             return false;
         }
-        LOG.warn("The snapshot comes from another node than {}, because {}", node, keyMismatchReason);
+        LOG.warn("Not using {} for the snapshot, because {}", node, keyMismatchReason);
         owner.nodes().avoid(node);
         owner.tryAnotherNode();
         return true;
@@ -264,7 +265,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
             return;
         }
         // Without the command, whose name is a secret if the server has renamed it.
-        LOG.debug("Waiting for {} to answer PSYNC", node);
+        LOG.debug("Waiting for {} to reply to PSYNC", node);
         link().stream(command, this::onBytes);
         loop.schedule(this::reportIfUnanswered, REPORT_UNANSWERED_SECONDS, TimeUnit.SECONDS);
     }
@@ -284,22 +285,20 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
             decoder.feed(bytes);
         } catch (IOException e) {
             boolean full = e instanceof SpoolFullException;
-            String reason = full ? String.valueOf(e.getMessage()) : describeWriteFailure(e);
+            Message reason = full ? Message.from(e) : describeWriteFailure(e);
             if (receivingSnapshot) {
-                owner.stop("The full copy from " + node + " was given up: " + reason);
+                owner.stop("The full copy from " + node + " was aborted: " + reason);
             } else {
-                owner.pause("Nothing is received from " + node + ": " + reason, full);
+                owner.pause(Message.of("sync.psync.paused", node, reason), full);
             }
         }
     }
 
-    private String describeWriteFailure(IOException e) {
+    private Message describeWriteFailure(IOException e) {
         String cause = e.getClass() == IOException.class ? e.getMessage() : e.toString();
         long usedMegabytes = spool.usedBytes() >> 20;
         long freeMegabytes = spool.folder().toFile().getUsableSpace() >> 20;
-        return "the spool cannot be written: " + cause + ". Its folder " + spool.folder() + " holds " + usedMegabytes
-                + " MB, and its disk has " + freeMegabytes
-                + " MB free. Free space on that disk, or choose a folder on another (--spool for sync, --dir for backup)";
+        return Message.of("sync.psync.spool-unwritable", cause, spool.folder(), usedMegabytes, freeMegabytes);
     }
 
     @Override
@@ -309,7 +308,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (serverInfo != null
                 && serverInfo.role() == Role.REPLICA
                 && !replicationId.equals(serverInfo.position().replicationId())) {
-            onClosed("its history changed while it was asked");
+            close(Message.of("sync.psync.id-changed"));
             return;
         }
         if (leaveIfKeysMayDiffer()) {
@@ -317,15 +316,15 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         }
         if (keysUncompared) {
             LOG.warn(
-                    "The snapshot comes from the replica {}, whose number of keys could not be compared with its"
-                            + " primary's. Check with lockstep verify",
+                    "The snapshot comes from the replica {}, whose key count could not be compared with"
+                            + " its primary's. Check the copy with lockstep verify",
                     node);
         }
         Generation before = generation;
         String reason = before == null
-                ? "the spool had nothing to continue"
-                : node + " could not continue " + before + " and offered " + replicationId.substring(0, 8) + "@"
-                        + offset;
+                ? "the spool directory has no replication stream to resume"
+                : node + " rejected a partial resync of " + before + " and offered " + replicationId.substring(0, 8)
+                        + "@" + offset;
         receivingSnapshot = true;
         Generation newGeneration = spool.beginCopy(replicationId, offset);
         generation = newGeneration;
@@ -337,13 +336,14 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     private Generation generation() {
         Generation current = generation;
         if (current == null) {
-            throw new OperatorNeededException(node + " answered +CONTINUE where nothing was to be continued");
+            throw new OperatorNeededException("Unexpected +CONTINUE from " + node
+                    + ": no partial resync was requested");
         }
         return current;
     }
 
     private SnapshotFile snapshot() {
-        return Objects.requireNonNull(generation().snapshot(), "The snapshot was let go of while it arrived");
+        return Objects.requireNonNull(generation().snapshot(), "The snapshot was discarded during the transfer");
     }
 
     @Override
@@ -374,7 +374,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (serverInfo != null
                 && !replicationId.isEmpty()
                 && !replicationId.equals(serverInfo.position().replicationId())) {
-            onClosed("its history changed while it was asked"); // so it may lack what the target holds
+            close(Message.of("sync.psync.id-changed")); // so it may lack what the target holds
             return;
         }
         if (!replicationId.isEmpty()) {
@@ -435,9 +435,9 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (isEnded()) {
             return;
         }
-        String silence = silenceIfDead();
+        Message silence = silenceIfDead();
         if (silence != null) {
-            onClosed(node + " has sent nothing for " + silence);
+            close(Message.of("sync.psync.silent", node, silence));
             return;
         }
         // A detached node goes on sending pings, but none of the shard's writes.
@@ -454,12 +454,12 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     }
 
     /** Counts a tick. Returns the length of the node's silence as text if the node counts as dead, else null. */
-    private @Nullable String silenceIfDead() {
+    private @Nullable Message silenceIfDead() {
         silentTicks = hasReceived ? 0 : silentTicks + 1;
         hasReceived = false;
         long millis = settings.ackInterval().multipliedBy(silentTicks).toMillis();
         if (millis >= settings.idleTimeout().toMillis()) {
-            return settings.idleTimeout().toMillis() + " ms";
+            return Message.of("sync.psync.silent-time", settings.idleTimeout().toMillis());
         }
         // The ACKs suspend TCP keepalive, and without epoll the kernel retransmits them for minutes.
         boolean missesData = silentTicks > 0
@@ -468,7 +468,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         ticksMissingData = missesData ? ticksMissingData + 1 : 0;
         if (ticksMissingData >= MIN_SILENT_TICKS
                 && settings.ackInterval().multipliedBy(ticksMissingData).compareTo(owner.keepAliveTimeout()) >= 0) {
-            return millis + " ms, although it has new data";
+            return Message.of("sync.psync.silent-with-writes", millis);
         }
         // A frozen server closes no connection. A healthy one may be silent for repl-ping-replica-period, 10 s.
         // The server can resume a stream but not a snapshot, so wait out a short outage during a snapshot.
@@ -477,7 +477,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         return silentTicks >= MIN_SILENT_TICKS
                         && !waitsForSnapshot
                         && !owner.nodes().isReachable(node)
-                ? millis + " ms, and answers nobody else"
+                ? Message.of("sync.psync.silent-unreachable", millis)
                 : null;
     }
 
@@ -486,10 +486,10 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (isEnded()) {
             return;
         }
-        String reason = PsyncRefusal.explain(
-                node, error, settings.psyncName().forNode(node).redact(error));
+        Message reason = PsyncRefusal.explain(
+                node, error, Message.verbatim(settings.psyncName().forNode(node).redact(error)));
         if (PsyncRefusal.isPermanent(error)) {
-            owner.stop(reason);
+            owner.stop(reason.toString());
         } else {
             owner.onRefused(reason);
         }
@@ -505,9 +505,9 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (isEnded()) {
             return;
         }
-        String reason = RetryLaterException.describeCauses(failure);
+        Message reason = RetryLaterException.causesMessage(failure);
         if (failure instanceof ErrorReplyException reply && PsyncRefusal.isPermanent(reply.error())) {
-            owner.stop(PsyncRefusal.explain(node, reply.error(), reason));
+            owner.stop(PsyncRefusal.explain(node, reply.error(), reason).toString());
         } else {
             owner.onRefused(reason);
         }
@@ -515,10 +515,14 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
 
     @Override
     public void onClosed(String reason) {
+        close(Message.verbatim(reason));
+    }
+
+    void close(Message reason) {
         if (isEnded()) {
             return;
         }
-        String text = receivingSnapshot ? PsyncRefusal.brokenSnapshot(node, reason, saveFailed) : node + ": " + reason;
+        Message text = receivingSnapshot ? PsyncRefusal.brokenSnapshot(node, reason, saveFailed) : Message.join(Message.Separator.COLON, Message.verbatim(node.toString()), reason);
         if (streaming || receivingSnapshot) {
             owner.onConnectionLost(text);
         } else {

@@ -180,10 +180,10 @@ final class PsyncDecoder {
             phase = Phase.SNAPSHOT_BY_LENGTH;
             handler.onSnapshotStart(snapshotBytesLeft);
             if (snapshotBytesLeft == 0) {
-                throw unexpected("a snapshot of no bytes");
+                throw unexpected("an empty snapshot");
             }
         } else {
-            throw unexpected("'" + printable(text) + "' where a snapshot was to begin");
+            throw unexpected("'" + printable(text) + "' instead of the start of a snapshot");
         }
     }
 
@@ -266,7 +266,7 @@ final class PsyncDecoder {
     }
 
     private static OperatorNeededException unexpected(String actual) {
-        return new OperatorNeededException("Expected the answer of a Redis or Valkey server to PSYNC, got " + actual
-                + ". Does a proxy stand between it and this process? Connect to the node itself.");
+        return new OperatorNeededException("Unexpected reply to PSYNC: " + actual
+                + ". If the connection goes through a proxy, connect directly to the Redis or Valkey node.");
     }
 }

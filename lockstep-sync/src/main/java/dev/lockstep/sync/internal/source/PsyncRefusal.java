@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.source;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import java.util.Locale;
 
@@ -14,25 +15,20 @@ final class PsyncRefusal {
     }
 
     /** A server that gives up a snapshot only closes the connection, and writes the reason to its log. */
-    static String brokenSnapshot(NodeAddress node, String reason, boolean saveFailed) {
+    static Message brokenSnapshot(NodeAddress node, Message reason, boolean saveFailed) {
         return saveFailed
-                ? node + " cannot save a snapshot (rdb_last_bgsave_status:err), and its log says why. Give its folder"
-                        + " (CONFIG GET dir) room and write access, or set repl-diskless-sync to yes there"
-                : "the snapshot of " + node + " broke off: " + reason
-                        + ". If that happens again, the server's log says why,"
-                        + " such as no memory for the fork, or client-output-buffer-limit replica. Otherwise check the network";
+                ? Message.of("sync.psync.save-failed", node)
+                : Message.of("sync.psync.snapshot-interrupted", node, reason);
     }
 
-    static String unanswered(NodeAddress node) {
-        return node
-                + " has not begun its snapshot. It may still be writing another one. If that one's receiver is gone, repl-timeout ends it";
+    static Message unanswered(NodeAddress node) {
+        return Message.of("sync.psync.snapshot-not-started", node);
     }
 
     static String legacySyncReply(NodeAddress node) {
-        return node
-                + " answered with a snapshot without a position, as to the old SYNC; expected +FULLRESYNC. A server does so if"
-                + " rename-command has renamed PSYNC. Leave out --psync-command for a copy key by key, or give the"
-                + " command its own name back";
+        return node + " sent a snapshot without a replication offset, as for the legacy SYNC command;"
+                + " expected +FULLRESYNC. This happens when PSYNC is renamed with rename-command. Remove"
+                + " --psync-command to copy key by key, or restore the command's original name";
     }
 
     /**
@@ -40,20 +36,19 @@ final class PsyncRefusal {
      *
      * @param shown the text that quotes the error, without secrets
      */
-    static String explain(NodeAddress node, String error, String shown) {
+    static Message explain(NodeAddress node, String error, Message shown) {
         String code = error.split(" ", 2)[0].toUpperCase(Locale.ROOT);
-        String remedy = switch (code) {
-            case "NOAUTH", "WRONGPASS" -> "it does not accept the user and password; correct those of the URI";
-            case "NOPERM" -> "the user may not replicate; allow it with ACL SETUSER … +ping +replconf +psync +info";
-            case "LOADING" -> "it is loading its data; it is tried again";
+        Message remedy = switch (code) {
+            case "NOAUTH", "WRONGPASS" -> Message.of("sync.psync.wrong-credentials");
+            case "NOPERM" -> Message.of("sync.psync.no-permission");
+            case "LOADING" -> Message.of("sync.psync.loading");
             case "NOMASTERLINK", "MASTERDOWN" ->
-                "it is a replica without a connection to its primary; it is tried again, or another node is";
+                Message.of("sync.psync.link-down");
             default ->
                 isPermanent(error)
-                        ? "it does not offer replication, as some managed services do not; ask the provider for PSYNC,"
-                                + " and give its name with --psync-command"
-                        : "";
+                        ? Message.of("sync.psync.unsupported")
+                        : Message.EMPTY;
         };
-        return remedy.isEmpty() ? node + " refuses: " + shown : node + ": " + remedy + ". It says: " + shown;
+        return remedy.isEmpty() ? Message.of("sync.psync.rejected", node, shown) : Message.of("sync.psync.rejected-because", node, remedy, shown);
     }
 }

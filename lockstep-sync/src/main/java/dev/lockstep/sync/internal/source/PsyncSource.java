@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerLink;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.sync.internal.spool.Spool;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.InfoText;
@@ -125,7 +126,7 @@ public final class PsyncSource implements AutoCloseable {
     public void setSuspended(boolean suspend) {
         loop.execute(() -> {
             if (suspend && connection != null) {
-                connection.onClosed("the target is being promoted");
+                connection.close(Message.of("sync.psync.promoting"));
             }
             suspended = suspend;
         });
@@ -140,14 +141,14 @@ public final class PsyncSource implements AutoCloseable {
     @Override
     public void close() {
         if (loop.inEventLoop()) {
-            stop("it was closed");
+            stop("the replication link was closed");
             return;
         }
         try {
-            Future<?> done = loop.submit(() -> stop("it was closed"));
+            Future<?> done = loop.submit(() -> stop("the replication link was closed"));
             done.awaitUninterruptibly();
         } catch (RejectedExecutionException shutDown) {
-            state = new SourceState.Stopped("its event loop was shut down");
+            state = new SourceState.Stopped("the event loop was shut down");
         }
     }
 
@@ -193,9 +194,9 @@ public final class PsyncSource implements AutoCloseable {
     }
 
     /** Handles an attempt that failed before replication began, and schedules the next attempt. */
-    void onRefused(String reason) {
+    void onRefused(Message reason) {
         LOG.debug("No replication link, retrying: {}", reason);
-        disconnect(reason);
+        disconnect(reason.toString());
         connectLater();
         listener.onRefused(reason);
     }
@@ -207,9 +208,9 @@ public final class PsyncSource implements AutoCloseable {
     }
 
     /** The connection ended after it was accepted; another attempt follows. */
-    void onConnectionLost(String reason) {
+    void onConnectionLost(Message reason) {
         LOG.debug("Replication link lost, reconnecting: {}", reason);
-        disconnect(reason);
+        disconnect(reason.toString());
         connectLater();
         listener.onDisconnected(reason);
     }
@@ -247,11 +248,11 @@ public final class PsyncSource implements AutoCloseable {
         try {
             node = nodes.get();
         } catch (RuntimeException e) {
-            onRefused(RetryLaterException.describeCauses(e));
+            onRefused(RetryLaterException.causesMessage(e));
             return;
         }
         if (node == null) {
-            onRefused("no node of the shard is known to be reachable");
+            onRefused(Message.of("sync.psync.no-node"));
             return;
         }
         LOG.debug("Opening a replication link to {}", node);
@@ -279,8 +280,8 @@ public final class PsyncSource implements AutoCloseable {
     /**
      * Disconnects because the spool cannot be written. Reconnects when a full spool has room again, or otherwise after the maximum backoff.
      */
-    void pause(String reason, boolean isSpoolFull) {
-        disconnect(reason);
+    void pause(Message reason, boolean isSpoolFull) {
+        disconnect(reason.toString());
         state = new SourceState.Waiting();
         LOG.debug("Replication paused: {}", reason);
         if (isSpoolFull) {

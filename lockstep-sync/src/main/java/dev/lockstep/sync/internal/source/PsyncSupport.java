@@ -53,11 +53,11 @@ public record PsyncSupport(Verdict verdict, String reason) {
     /** Returns the worst result of these shards. A shard without a reachable node counts as not ready, since it might refuse PSYNC. */
     public static PsyncSupport probe(ServerAccess source, List<Shard> shards, PsyncName name)
             throws InterruptedException {
-        PsyncSupport worst = shards.isEmpty() ? new PsyncSupport(Verdict.NOT_READY, "no shard is known") : SUPPORTED;
+        PsyncSupport worst = shards.isEmpty() ? new PsyncSupport(Verdict.NOT_READY, "no shard has been discovered") : SUPPORTED;
         for (Shard shard : shards) {
             NodeAddress node = name.nodeToReplicate(shard).orElse(null);
             PsyncSupport support = node == null
-                    ? new PsyncSupport(Verdict.NOT_READY, ShardNodes.whyNoneToReplicate(List.of(shard)))
+                    ? new PsyncSupport(Verdict.NOT_READY, ShardNodes.whyNoneToReplicate(List.of(shard)).toString())
                     : new NodeProbe(source, node, name.forNode(node)).run();
             if (support.verdict == Verdict.REFUSED) {
                 return support;
@@ -101,7 +101,7 @@ public record PsyncSupport(Verdict verdict, String reason) {
         private PsyncSupport attempt() throws RetryLaterException, InterruptedException {
             PsyncSupport support = probeCommands();
             return hidesReplicationId()
-                    ? new PsyncSupport(Verdict.REFUSED, node + " shows no replication ID in INFO")
+                    ? new PsyncSupport(Verdict.REFUSED, node + " reports no replication ID in INFO")
                     : support;
         }
 
@@ -116,7 +116,7 @@ public record PsyncSupport(Verdict verdict, String reason) {
                 } else if (probe.facts().version().atLeast(7, 0)) {
                     requireRecognized(probeOutsideTransaction());
                 } else {
-                    return new PsyncSupport(Verdict.UNKNOWN, node + " answered MULTI with: " + noTransaction.text());
+                    return new PsyncSupport(Verdict.UNKNOWN, node + " rejected MULTI: " + noTransaction.text());
                 }
             }
             return SUPPORTED;

@@ -50,14 +50,16 @@ enum ReplicaFitness {
             long keys = Keyspace.totalKeys(Keyspace.of(info));
             long expected = Keyspace.totalKeys(Keyspace.of(primary));
             if (Math.abs(expected - keys) > Keyspace.maxKeysChangedBy(offsetGapBytes)) {
-                return "it has " + keys + " keys, and its primary has " + expected;
+                return "its key count is " + keys + ", but its primary's is " + expected;
             }
         }
         if (DatabaseMixing.isPossible(primary)) {
-            return "its primary has imported slots of several databases, whose writes Valkey may replicate to the wrong one";
+            return "its primary has imported slots with several databases in use, and Valkey may then"
+                    + " replicate writes to the wrong database";
         }
         if (info.number("evicted_keys", 0) > 0) {
-            return "it has evicted keys (if only as a primary, run CONFIG RESETSTAT on it)";
+            return "it has evicted keys (if that only happened while it was a primary, run CONFIG"
+                    + " RESETSTAT on it)";
         }
         return "0".equals(info.field("slave_read_only")) ? "it accepts writes (replica-read-only no)" : null;
     }

@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import java.util.ArrayList;
 import java.util.List;
@@ -61,7 +62,7 @@ public final class Sentinels implements AutoCloseable {
         Reply reply = sentinel.callOrError("SENTINEL", subcommand, String.valueOf(deployment.primaryName()));
         if (reply instanceof Reply.Failure failure) {
             throw new RetryLaterException(
-                    "it answered SENTINEL " + subcommand + " with: " + failure.text(), failure.code());
+                    Message.of("sync.source.sentinel-rejected", subcommand, failure.text()), failure.code());
         }
         return reply;
     }

@@ -37,9 +37,8 @@ public final class SourceChecks {
             return Optional.empty();
         }
         boolean makesRoom = usedBytes + backlogBytes - evictableBytes(server, usedBytes) <= limitBytes;
-        String message = server.address() + " of the source uses " + mib(usedBytes) + " of " + mib(limitBytes)
-                + " (maxmemory), and a copy makes it"
-                + " keep a backlog of " + mib(backlogBytes) + " (repl-backlog-size): it "
+        String message = "Source node " + server.address() + " uses " + mib(usedBytes) + " of " + mib(limitBytes)
+                + " (maxmemory), and replication adds a backlog of " + mib(backlogBytes) + " (repl-backlog-size): it "
                 + (makesRoom ? "would evict keys" : describeWriteRefusal(server));
         long suggestedBacklogBytes = (limitBytes - usedBytes) / 2;
         String advice = (suggestedBacklogBytes < MIN_BACKLOG_BYTES
@@ -55,14 +54,14 @@ public final class SourceChecks {
                 ignored || makesRoom || hasBacklog || isNegligible
                         ? new Finding(Weight.WARNING, message, advice)
                         : new Finding(
-                                Weight.FAILS, message, advice + ". To start all the same, add --ignore-source-memory"));
+                                Weight.FAILS, message, advice + ". To start anyway, add --ignore-source-memory"));
     }
 
     private static String describeWriteRefusal(ServerFacts server) {
         return server.mayEvict()
-                ? "may refuse writes, since its maxmemory-policy " + server.text("maxmemory_policy")
-                        + " may find too little to evict"
-                : "would refuse writes";
+                ? "may reject writes, because maxmemory-policy " + server.text("maxmemory_policy")
+                        + " may not find enough keys to evict"
+                : "would reject writes";
     }
 
     /**
@@ -97,7 +96,7 @@ public final class SourceChecks {
             return Optional.empty();
         }
 
-        String advice = "To make the target equal to the source in any case, add --accept-loss";
+        String advice = "To overwrite the target with the source anyway, add --accept-loss";
         return servers.stream()
                 .filter(server -> recordedIds.stream()
                         .noneMatch(replicationId -> replicationId.equals(server.text("master_replid"))
@@ -107,8 +106,9 @@ public final class SourceChecks {
                         ? new Finding(Weight.FAILS, "An earlier sync found that the source has lost its data", advice)
                         : new Finding(
                                 Weight.WARNING,
-                                server.address() + " of the source has a new history, so sync makes a full copy. It"
-                                        + " stops if the source has lost most of the keys, which this check cannot tell",
+                                "Source node " + server.address()
+                                        + " has a new replication ID, so sync will make a full copy. Sync stops if the source"
+                                        + " has lost most of its keys, which this check cannot determine",
                                 advice));
     }
 
@@ -123,10 +123,11 @@ public final class SourceChecks {
         }
         return Optional.of(new Finding(
                 diskless.equals("no") && server.number("connected_slaves") == 0 ? Weight.FAILS : Weight.WARNING,
-                server.address()
-                        + " of the source could not save its last snapshot (rdb_last_bgsave_status:err), and a full copy needs one",
-                "Its log says why. Give its folder (CONFIG GET dir) room and write access and run BGSAVE, or set "
-                        + DISKLESS + " to yes"));
+                "Source node " + server.address()
+                        + " failed to save its last snapshot (rdb_last_bgsave_status:err), and a full copy"
+                        + " requires one",
+                "See the server's log. Make sure that its directory (CONFIG GET dir) is writable and"
+                        + " has free space, and run BGSAVE; or set " + DISKLESS + " to yes"));
     }
 
     /** An amount of memory, as text for the user. */

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.source;
 
 import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import org.jspecify.annotations.Nullable;
 
@@ -26,13 +27,13 @@ public interface SourceListener {
     default void onStreamResumed(Generation generation, NodeAddress node) {}
 
     /** The connection is lost, or was given up. If a snapshot was arriving, its generation is discarded. */
-    default void onDisconnected(String reason) {}
+    default void onDisconnected(Message reason) {}
 
     /** A node refused the connection. The source retries; some refusals need an operator to fix their cause first. */
-    default void onRefused(String reason) {}
+    default void onRefused(Message reason) {}
 
     /** Nothing is received for now: the spool is full or cannot be written, or the node has not begun its snapshot. */
-    default void onPaused(String reason) {}
+    default void onPaused(Message reason) {}
 
     /** The source has stopped for good. */
     default void onStopped(String reason) {}

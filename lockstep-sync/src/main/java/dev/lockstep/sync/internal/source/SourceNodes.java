@@ -12,6 +12,7 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
@@ -71,12 +72,12 @@ public final class SourceNodes implements AutoCloseable {
             SlotView slots = SlotView.parse(String.valueOf(replies.get(0).string()));
             Position position = replies.get(1).primaryPosition();
             if (!slots.isPrimary() || position == null) {
-                throw new RetryLaterException("source shard " + shard + " changes its primary");
+                throw new RetryLaterException(Message.of("sync.source.failing-over", shard));
             }
             return new SlotsAtPosition(slotFilter == null ? slots : slots.restrictedTo(slotFilter), position);
         } catch (IllegalArgumentException e) {
             throw new OperatorNeededException(
-                    "Source shard " + shard + " says what cannot be read: " + e.getMessage(), e);
+                    "Cannot parse the reply of source shard " + shard + ": " + e.getMessage(), e);
         }
     }
 
@@ -88,8 +89,8 @@ public final class SourceNodes implements AutoCloseable {
         List<Reply> replies = node.call("EXEC").elements();
         if (replies.size() != 2) {
             throw new OperatorNeededException("The primary of source shard " + shard
-                    + " does not answer CLUSTER NODES and INFO in a transaction. Grant the user of the"
-                    + " source +multi, +exec, +info and +cluster|nodes");
+                    + " rejected CLUSTER NODES and INFO in a transaction. Grant the source user +multi,"
+                    + " +exec, +info and +cluster|nodes");
         }
         return replies;
     }
@@ -154,14 +155,14 @@ public final class SourceNodes implements AutoCloseable {
             if (failure.code().isRedirect()) {
                 return false; // the node lacks the key, or its whole slot
             }
-            throw new RetryLaterException("source shard " + shard + " answered EXISTS with: " + failure.text());
+            throw new RetryLaterException(Message.of("sync.source.exists-rejected", shard, failure.text()));
         }
         return reply instanceof Reply.Count count && count.value() > 0;
     }
 
     private ServerConnection connectionToClusterShard(String shard) throws RetryLaterException, InterruptedException {
         if (source.shard(shard) == null) {
-            throw new SlotsMovedException("source shard " + shard + " is not there any more");
+            throw new SlotsMovedException(Message.of("sync.source.shard-gone", shard));
         }
         return connectionTo(shard);
     }
@@ -174,7 +175,7 @@ public final class SourceNodes implements AutoCloseable {
     public ServerConnection connectionTo(String name) throws RetryLaterException, InterruptedException {
         Node primary = primaryOf(name);
         if (primary == null || !primary.reachable()) {
-            throw new RetryLaterException("source shard " + name + " has no primary that answers");
+            throw new RetryLaterException(Message.of("sync.source.shard-unreachable", name));
         }
         return connectionTo(primary);
     }

@@ -23,14 +23,14 @@ public final class ValueSizeLimit {
     public static String tooLargeMessage(DatabaseKey key, long sizeBytes, long heapBytes) {
         return String.format(
                 Locale.ROOT,
-                "The %s takes %,d MiB at the source. A copy key by key reads each value as a whole, up to %,d MiB. %s it"
-                        + " out with --exclude",
+                "The %s uses %,d MiB on the source, but a key-by-key copy reads each value whole and"
+                        + " is limited to %,d MiB. %s it with --exclude",
                 key,
                 sizeBytes >> 20,
                 maxBytes(heapBytes) >> 20,
                 sizeBytes > MAX_BYTES
-                        ? "Split it, or leave"
-                        : "Give Java a heap of " + (((sizeBytes * COPIES_OF_A_VALUE) >> 30) + 1)
-                                + " GiB (-Xmx), or leave");
+                        ? "Split the key, or skip"
+                        : "Increase the Java heap to " + (((sizeBytes * COPIES_OF_A_VALUE) >> 30) + 1)
+                                + " GiB (-Xmx), or skip");
     }
 }

@@ -45,11 +45,11 @@ class MomentSelectorTest {
         Spool.remove(BackupFolder.open(folder()).latestRuns().get(0));
 
         assertThatThrownBy(MadeBackup.choice(folder())::latest)
-                .hasMessageContainingAll("is missing", "can restore is " + monday, "--salvage");
+                .hasMessageContainingAll("is missing", "usable restore point is " + monday, "--salvage");
         assertThat(FolderCheck.of(folder(), LoadListener.NONE).restores()).isEmpty();
         assertThat(MadeBackup.data(MadeBackup.choice(folder()).at(monday, 0))).isEqualTo("0-16383:monday;");
         assertThat(salvaged(folder()).salvageLosses())
-                .anyMatch(text -> text.contains("written to shard-0 after " + monday));
+                .anyMatch(text -> text.contains("Writes to shard-0 after " + monday));
     }
 
     @Test
@@ -70,7 +70,7 @@ class MomentSelectorTest {
 
     /** The first moment is 90 ms before second 1. */
     @ParameterizedTest
-    @CsvSource({"1090, '', 0", "1091, came too late, 0", "1900, came too late, 0", "1901, in a gap, 1"})
+    @CsvSource({"1090, '', 0", "1091, recorded too late, 0", "1900, recorded too late, 0", "1901, in a gap, 1"})
     void aLateMomentCostsItsSecondAndAVeryLateOneMakesAGap(long millisLater, String refusal, int gaps)
             throws Exception {
         try (MadeBackup made = new MadeBackup(folder(), START.minusMillis(90))) {
@@ -103,7 +103,7 @@ class MomentSelectorTest {
         assertThat(FileCheck.of(folder(), LoadListener.NONE).backup().flatMap(BackupState::latest))
                 .contains(monday);
         assertThatThrownBy(() -> Restore.at(folder(), tuesday).into(temp.resolve("into"), LoadListener.NONE))
-                .hasMessageContaining("does without them is " + monday);
+                .hasMessageContaining("does not need them is " + monday);
         assertThat(MadeBackup.data(salvaged(folder()))).endsWith("monday;");
     }
 
@@ -120,7 +120,7 @@ class MomentSelectorTest {
         Path increment = MadeBackup.files(folder(), ".*incr.aof").get(0);
         Files.write(increment, Arrays.copyOf(Files.readAllBytes(increment), (int) Files.size(increment) - 10));
 
-        assertThatThrownBy(MadeBackup.choice(folder())::latest).hasMessageContaining("can restore is " + before);
+        assertThatThrownBy(MadeBackup.choice(folder())::latest).hasMessageContaining("usable restore point is " + before);
         assertThat(MadeBackup.data(MadeBackup.choice(folder()).at(before, 0))).endsWith("a 1;");
         assertThat(MadeBackup.data(salvaged(folder()))).endsWith("a 1;");
     }
@@ -203,7 +203,7 @@ class MomentSelectorTest {
         RestorePoint point = new MomentSelector(BackupFolder.open(folder()), true).at(moment.plusMillis(1), 0);
 
         assertThat(MadeBackup.data(point)).isEqualTo("0-16383:monday;");
-        assertThat(point.salvageLosses()).containsExactly("What was written to shard-0 after " + moment);
+        assertThat(point.salvageLosses()).containsExactly("Writes to shard-0 after " + moment);
     }
 
     @Test
@@ -317,7 +317,7 @@ class MomentSelectorTest {
         assertThat(BackupFolder.open(folder()).damage())
                 .singleElement()
                 .asString()
-                .contains("does not unpack");
+                .contains("does not decompress");
         assertThat(BackupFolder.open(folder()).runs()).noneMatch(run -> run.canResume(Set.of("history0")));
     }
 }

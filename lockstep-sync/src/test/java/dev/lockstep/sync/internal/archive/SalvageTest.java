@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A salvage takes all that the files have, and says truly where that ends. */
 class SalvageTest {
-    private static final String AFTER = "What was written to shard-0 after ";
+    private static final String AFTER = "Writes to shard-0 after ";
 
     @TempDir
     Path folder;

@@ -82,7 +82,7 @@ class UploadedCopyTest {
             made.shard(0).write("SET", "key", "2");
             made.moment();
 
-            assertThatThrownBy(() -> made.tidy(false, List.of("false"))).hasMessageContaining("exit code 1");
+            assertThatThrownBy(() -> made.tidy(false, List.of("false"))).hasMessageContaining("exited with code 1");
             assertThat(UploadStatus.read(made.folder).orElseThrow())
                     .matches(note -> note.restorableUntil() == null && note.failingSince() != null);
 
@@ -108,7 +108,7 @@ class UploadedCopyTest {
         new ClosedFileUploader(folder, false, waitsForTheWarning, Duration.ofMillis(50), Clock.systemUTC(), warnings)
                 .compressAndUpload(BackupFolder.open(folder), new FileId(0, ""));
 
-        assertThat(warned).content().contains("base.rdb has run for");
+        assertThat(warned).content().contains("base.rdb has been running for");
     }
 
     @ParameterizedTest

@@ -33,9 +33,9 @@ class ShardRecorderTest {
                     .start();
             try {
                 assertThat(recorder.isResuming()).isTrue();
-                failure.complete("no room");
+                failure.complete("no space");
 
-                assertThat(warning.get(1, TimeUnit.MINUTES)).contains("no room");
+                assertThat(warning.get(1, TimeUnit.MINUTES)).contains("no space");
                 assertThat(recorder.isResuming()).isFalse();
             } finally {
                 failure.complete("the test ends");

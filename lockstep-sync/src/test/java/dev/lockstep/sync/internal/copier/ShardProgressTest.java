@@ -7,6 +7,7 @@ import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.source.PrimaryTimeline;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -44,14 +45,14 @@ class ShardProgressTest {
     @Test
     void aDelayIsShownOnlyWhileTheCopyCatchesUpAndNothingStallsIt() {
         progress.setPhase(ShardRecord.Phase.CATCH_UP);
-        assertThat(progress.toLane(0, phase -> "", "too slow"))
+        assertThat(progress.toLane(0, phase -> Message.EMPTY, Message.verbatim("too slow")))
                 .returns("too slow", SyncProgress.Lane::problem)
                 .returns(false, SyncProgress.Lane::isHindered);
-        assertThat(progress.toLane(0, phase -> "no stream", "too slow"))
+        assertThat(progress.toLane(0, phase -> Message.verbatim("no stream"), Message.verbatim("too slow")))
                 .returns("no stream", SyncProgress.Lane::problem)
                 .returns(true, SyncProgress.Lane::isHindered);
         progress.setPhase(ShardRecord.Phase.LIVE);
-        assertThat(progress.toLane(0, phase -> "", "too slow").problem()).isEmpty();
+        assertThat(progress.toLane(0, phase -> Message.EMPTY, Message.verbatim("too slow")).problem()).isEmpty();
     }
 
     @Test
@@ -95,18 +96,18 @@ class ShardProgressTest {
         progress.onStreamProgress(100, 100, 100, 0);
         nanos += 6_000_000_000L;
 
-        assertThat(progress.toLane(0, phase -> "no connection", "").lagMillis()).isEqualTo(6_000);
+        assertThat(progress.toLane(0, phase -> Message.verbatim("no connection"), Message.EMPTY).lagMillis()).isEqualTo(6_000);
     }
 
     @Test
     void aListenerHearsOfChanges() {
         progress.setPhase(ShardRecord.Phase.COPY);
         progress.setPhase(ShardRecord.Phase.COPY);
-        progress.onTransientFailure("no connection");
-        progress.onTransientFailure("no connection");
+        progress.onTransientFailure(Message.verbatim("no connection"));
+        progress.onTransientFailure(Message.verbatim("no connection"));
         progress.setPhase(ShardRecord.Phase.CATCH_UP);
         progress.onStreamProgress(10, 10, 20, 1);
-        progress.onTransientFailure("no connection");
+        progress.onTransientFailure(Message.verbatim("no connection"));
         progress.setPhase(ShardRecord.Phase.BEHIND);
         progress.setPhase(ShardRecord.Phase.LIVE);
         progress.onFatalFailure(new OperatorNeededException("it cannot go on"));
@@ -148,7 +149,7 @@ class ShardProgressTest {
         assertThat(progress.toLane().lagMillis()).as("while the source is idle").isZero();
         timeline.onPollSent();
         timeline.onReply(new Position("a".repeat(40), 150), 0);
-        assertThat(progress.toLane(150, phase -> "", ""))
+        assertThat(progress.toLane(150, phase -> Message.EMPTY, Message.EMPTY))
                 .returns(150L, SyncProgress.Lane::written)
                 .returns(0L, SyncProgress.Lane::lagMillis);
         assertThat(progress.toLane().written())

@@ -39,7 +39,7 @@ class CutOverDecisionTest {
         "PAUSE, 1, false, ,        REPORT_UNEQUAL",
         "PAUSE, 3, false, a flush, REPORT_UNEQUAL",
         "PAUSE, 2, true,  a flush, COMPARE_EARLY",
-        "PAUSE, 3, true,  a flush, The comparison began 3 times",
+        "PAUSE, 3, true,  a flush, The comparison was started 3 times",
     })
     void afterAnEarlyComparison(
             WriteStopMode stop, int attempt, boolean mayBeEqual, @Nullable String lostTrack, String outcome) {
@@ -49,11 +49,11 @@ class CutOverDecisionTest {
 
     @ParameterizedTest
     @CsvSource({
-        // the shard and history that an early comparison began with, outcome
+        // the shard and history that an early comparison was started with, outcome
         ",    ,        APPLY_THE_REST",
         "one, history, APPLY_THE_REST",
-        "one, another, A primary of the source was replaced",
-        "two, history, A primary of the source was replaced",
+        "one, another, A source primary was replaced",
+        "two, history, A source primary was replaced",
     })
     void afterThePause(@Nullable String shard, String replicationId, String outcome) {
         Baseline since = shard == null ? null : new Baseline(0, Map.of(shard, replicationId));
@@ -64,7 +64,7 @@ class CutOverDecisionTest {
     @CsvSource({
         "one, LIVE,     100, ",
         "one, LIVE,     114, ",
-        "one, LIVE,     99,  The target still lacked 1 bytes of shard one",
+        "one, LIVE,     99,  The target was still 1 byte behind shard one",
         "one, CATCH_UP, 100, The copy of shard one was not live",
         "two, LIVE,     100, The copy of shard one was not live",
     })
@@ -95,10 +95,10 @@ class CutOverDecisionTest {
         // equal, written to, hindered, outcome
         "true,  ,    false, APPLY_THE_PINGS",
         "false, ,    false, REPORT_UNEQUAL",
-        "true,  a:1, false, A client has written to a:1",
-        "false, a:1, true,  A client has written to a:1",
-        "true,  ,    true,  The target was lost for a moment",
-        "false, ,    true,  The target was lost for a moment",
+        "true,  a:1, false, A client wrote to source node a:1",
+        "false, a:1, true,  A client wrote to source node a:1",
+        "true,  ,    true,  The comparison was interrupted by a brief loss",
+        "false, ,    true,  The comparison was interrupted by a brief loss",
     })
     void afterTheComparison(boolean equal, @Nullable String writtenTo, boolean hindered, String outcome) {
         assertThat(outcome(() -> CutOverDecision.afterComparison(equal, writtenTo, hindered)))
@@ -123,10 +123,10 @@ class CutOverDecisionTest {
     @CsvSource({
         // stop, lacking, written to, hindered, outcome
         "PAUSE,   ,     ,    false, HAND_OVER",
-        "PAUSE,   Some, ,    false, The copy ended before the cut-over was done",
-        "STOPPED, ,     a:1, false, A client has written to a:1 of the source during",
-        "ASK,     ,     a:1, false, A client has written to a:1 of the source just as the copy ended",
-        "PAUSE,   ,     ,    true,  The target was lost for a moment",
+        "PAUSE,   Some, ,    false, The copy ended before the cut-over completed",
+        "STOPPED, ,     a:1, false, A client wrote to source node a:1 during",
+        "ASK,     ,     a:1, false, A client wrote to source node a:1 just as the copy ended",
+        "PAUSE,   ,     ,    true,  The comparison was interrupted by a brief loss",
     })
     void afterTheEndOfTheCopy(
             WriteStopMode stop,

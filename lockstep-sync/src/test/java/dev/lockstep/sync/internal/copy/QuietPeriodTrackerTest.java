@@ -60,7 +60,7 @@ class QuietPeriodTrackerTest {
         quiet.onQuietSample(10_500 * MILLI);
         assertThat(quiet.state().remaining()).isZero();
         assertThat(quiet.state().describe())
-                .isEqualTo("Nobody has written to the source for 1.5 s. In the 9.0 s before, the longest gap between"
+                .isEqualTo("No writes on the source for 1.5 s. In the preceding 9.0 s, the longest gap between"
                         + " writes was 0.0 s.");
     }
 

@@ -15,6 +15,6 @@ class WriteWatchSeenTest {
         assertThat(new SourceWriteMonitor.Activity(quiet, List.of(), null, null).describe())
                 .isEqualTo(quiet.describe());
         assertThat(new SourceWriteMonitor.Activity(quiet, List.of(), null, "no answer").describe())
-                .contains("The last count of its writes failed: no answer");
+                .contains("The last check for writes failed: no answer");
     }
 }

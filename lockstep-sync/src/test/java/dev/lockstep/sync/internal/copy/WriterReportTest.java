@@ -25,7 +25,7 @@ class WriterReportTest {
     void consumersAreNamedOnlyIfNothingElseWrites() {
         assertThat(line(List.of("brpop", "lpop", "set"), CLIENTS))
                 .isEqualTo(
-                        "The source has taken writes in the last 3.0 s. Clients: 10.0.0.1:1 (name shop, user web, last command SET)."
+                        "The source has received writes in the last 3.0 s. Clients: 10.0.0.1:1 (name shop, user web, last command SET)."
                                 + " Commands: SET.");
         assertThat(line(List.of("brpop", "lpop"), CLIENTS))
                 .endsWith("Clients: 10.0.0.2:1 (last command LPOP). Commands: BRPOP, LPOP.");
@@ -34,7 +34,7 @@ class WriterReportTest {
     @Test
     void whatTheSourceShowsStandsInForWhatItHides() {
         assertThat(line(List.of("xgroup|create"), List.of()))
-                .endsWith(" s. Commands: XGROUP CREATE. Keys that changed or expired last: cart:7.");
+                .endsWith(" s. Commands: XGROUP CREATE. Most recently changed or expired keys: cart:7.");
         assertThat(line(List.of(), CLIENTS)).endsWith("last command SET), 10.0.0.2:1 (last command LPOP).");
     }
 

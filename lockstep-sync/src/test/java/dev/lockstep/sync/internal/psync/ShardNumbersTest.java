@@ -94,7 +94,7 @@ class ShardNumbersTest {
                 List.of(shard("a", slots(0, 19))),
                 List.of(record(1, OLD, slots(0, 9)), record(2, OLD, slots(10, 19))),
                 Member.ONLY);
-        assertThat(numbers.mismatchReason()).contains("the source has forgotten the shard");
+        assertThat(numbers.mismatchReason()).contains("no longer part of the source");
         assertThat(numbers.shards()).containsOnlyKeys(1);
         ShardNumbers without = ShardNumbers.of(
                 List.of(shard("a", slots(0, 19))), List.of(record(1, OLD, slots(0, 19)), record(2, OLD)), Member.ONLY);

@@ -62,7 +62,7 @@ class SlotCoverageTest {
         assertThat(custody.await(1, Map.of(0, 40L), () -> 0, 0)).isFalse();
         assertThatThrownBy(() -> custody.await(0, Map.of(1, 9L), () -> 0, 0))
                 .isInstanceOf(SlotsMovedException.class)
-                .hasMessageContaining("to and fro");
+                .hasMessageContaining("back and forth");
         custody.clearWait(1);
         assertThat(custody.await(0, Map.of(1, 9L), () -> 0, 0)).isFalse();
     }

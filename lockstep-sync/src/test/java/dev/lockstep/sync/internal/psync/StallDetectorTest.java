@@ -18,7 +18,7 @@ class StallDetectorTest {
         LiveDecision.StreamStatus stream = new LiveDecision.StreamStatus(true, 0, prompt, settled, false, near);
         return stall.stallReason(
                 new StallDetector.State(stage, stream, waiting, SECONDS.toNanos(crossingSeconds)),
-                SECONDS.toNanos(second));
+                SECONDS.toNanos(second)).toString();
     }
 
     @ParameterizedTest
@@ -26,13 +26,13 @@ class StallDetectorTest {
         // second, stage, prompt, slots settled, waiting bytes, seconds across slots, words
         "9,  DELAYING,  false, true,  2000, 0, ''",
         "10, DELAYING,  false, true,  999,  0, ''",
-        "10, DELAYING,  false, true,  2000, 0, the source writes faster",
-        "10, DELAYING,  false, true,  2000, 6, across slots",
-        "10, DELAYING,  true,  false, 0,    0, slots of the source shard are moving",
-        "10, DELAYING,  true,  true,  0,    0, as far as the source's primary",
+        "10, DELAYING,  false, true,  2000, 0, the source receives writes faster",
+        "10, DELAYING,  false, true,  2000, 6, cross-slot",
+        "10, DELAYING,  true,  false, 0,    0, slots of the source shard are migrating",
+        "10, DELAYING,  true,  true,  0,    0, behind the source primary",
         "59, RESTORING, true,  true,  0,    0, ''",
-        "60, RESTORING, true,  true,  0,    0, scans the target",
-        "60, REPAIRING, true,  true,  0,    0, reads keys again",
+        "60, RESTORING, true,  true,  0,    0, scanning the target",
+        "60, REPAIRING, true,  true,  0,    0, re-reading keys",
         "60, LIVE,      false, true,  2000, 0, ''",
     })
     void theReason(int second, Stage stage, boolean prompt, boolean settled, long waiting, int crossing, String words) {

@@ -11,8 +11,8 @@ class ServerConnectionTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            NOPERM no permissions to run dump | ; grant its user the permission to call DUMP
-            NOPERM No permissions to access a key | '; let its user access the keys of the data, and those of Lockstep with ~lockstep:*'
+            NOPERM no permissions to run dump | ; grant the user permission to run DUMP
+            NOPERM No permissions to access a key | '; grant the user access to the data keys, and to the keys of Lockstep with ~lockstep:*'
             EXECABORT Transaction discarded because of: NOPERM no permissions to run exec | ''
             ERR syntax error | ''
             """)

@@ -113,7 +113,7 @@ class ServerLinkIT {
             servers.primary().kill();
             Received.until("the loss", () -> !lost.isEmpty());
             assertThat(link.isLost()).isTrue();
-            assertThatThrownBy(() -> link.call(RespCommand.of("PING")).join()).hasMessageContaining("No answer from");
+            assertThatThrownBy(() -> link.call(RespCommand.of("PING")).join()).hasMessageContaining("No response from");
             link.close();
             assertThat(lost).hasSize(1);
         }
@@ -133,7 +133,7 @@ class ServerLinkIT {
                     reply -> replies.incrementAndGet());
             link.close();
             assertThatThrownBy(call::join)
-                    .hasMessageContaining("No answer from")
+                    .hasMessageContaining("No response from")
                     .hasMessageContaining("closed");
             server.resume();
             Received.until("the loss", () -> !lost.isEmpty());
@@ -174,11 +174,11 @@ class ServerLinkIT {
         try (LocalDeployment servers = LocalRedis.standalone().password("right").start()) {
             String at = "127.0.0.1:" + servers.primary().port();
             assertThatThrownBy(() -> open("redis://:wr0ng@" + at, servers))
-                    .hasMessageContaining("refuses user 'default'")
+                    .hasMessageContaining("authentication failed for user 'default'")
                     .hasMessageContaining("WRONGPASS")
                     .hasMessageNotContaining("wr0ng");
             assertThatThrownBy(() -> open("redis://" + at, servers))
-                    .hasMessageContaining("asks for a password, and none is given");
+                    .hasMessageContaining("requires a password, but none was given");
             assertThat(lost).isEmpty();
         }
     }
@@ -219,13 +219,13 @@ class ServerLinkIT {
         try (ServerSocket silent = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             NodeAddress node = new NodeAddress("127.0.0.1", silent.getLocalPort());
             assertThatThrownBy(() -> opener.open(LOOPS, node, "x", listener).join())
-                    .hasMessageContaining("no answer within 200 ms");
+                    .hasMessageContaining("no response within 200 ms");
         }
         try (Socket bound = new Socket()) { // and not listening, so that nobody else can listen there
             bound.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
             NodeAddress node = new NodeAddress("127.0.0.1", bound.getLocalPort());
             assertThatThrownBy(() -> opener.open(LOOPS, node, "x", listener).join())
-                    .hasMessageContaining("no connection to " + node)
+                    .hasMessageContaining("cannot connect to " + node)
                     .hasMessageContaining("refused");
         }
         assertThat(lost).isEmpty();
@@ -253,7 +253,7 @@ class ServerLinkIT {
             open(sound, new Tls(SslVerifyMode.NONE, null, null, null), servers).close();
             open(sound, new Tls(SslVerifyMode.CA, servers.caFile(), null, null), servers)
                     .close();
-            assertThatThrownBy(() -> open(sound, null, servers)).hasMessageContaining("no use of");
+            assertThatThrownBy(() -> open(sound, null, servers)).hasMessageContaining("connection setup with");
         }
     }
 

@@ -42,7 +42,7 @@ class ServerLinkTest {
             ServerLink link = open(peer);
             assertThat(link.call(RespCommand.of("PING")).join()).isEqualTo(new Reply.Status("PONG"));
             Received.until("the loss", () -> !lost.isEmpty());
-            assertThat(lost).singleElement().asString().contains("without a request");
+            assertThat(lost).singleElement().asString().contains("unsolicited reply");
         }
     }
 
@@ -51,10 +51,10 @@ class ServerLinkTest {
         try (Peer peer = new Peer(command -> answer(command, "HTTP/1.1 200 OK\r\n"))) {
             ServerLink link = open(peer);
             assertThatThrownBy(() -> link.call(RespCommand.of("PING")).join())
-                    .hasMessageContaining("No answer from " + peer.address())
-                    .hasMessageContaining("in RESP2");
+                    .hasMessageContaining("No response from " + peer.address())
+                    .hasMessageContaining("a RESP2 reply");
             Received.until("the loss", () -> !lost.isEmpty()); // reported after the calls have failed
-            assertThat(lost).singleElement().asString().contains("in RESP2");
+            assertThat(lost).singleElement().asString().contains("a RESP2 reply");
         }
     }
 

@@ -50,7 +50,7 @@ class CopyRecordTest {
     void aLaterFormatIsRefusedAndSaysSo() {
         assertThatThrownBy(() -> CopyRecord.parse(hash("format", "4", "1", "who knows"), MetadataKeys.UNNAMED))
                 .isInstanceOf(OperatorNeededException.class)
-                .hasMessageContaining("have format 4; this version knows up to 3");
+                .hasMessageContaining("has format 4, but this version supports up to 3");
         assertThatThrownBy(() -> CopyRecord.parse(hash("source", "nonsense"), MetadataKeys.UNNAMED))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("source=\"nonsense\"");

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 class KeyCountIT {
 
-    private static final String WARNING = ", whose number of keys could not be compared";
+    private static final String WARNING = ", whose key count could not be compared";
 
     @TempDir
     Path folder;

@@ -168,7 +168,7 @@ class PsyncDecoderTest {
     void whatNoServerSays(String bytes) {
         assertThatThrownBy(() -> reported(bytes))
                 .isInstanceOf(OperatorNeededException.class)
-                .hasMessageContaining("Expected the answer of a Redis or Valkey server to PSYNC");
+                .hasMessageContaining("Unexpected reply to PSYNC");
     }
 
     @Test

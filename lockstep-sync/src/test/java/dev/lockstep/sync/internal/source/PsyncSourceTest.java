@@ -147,11 +147,11 @@ class PsyncSourceTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "NOMASTERLINK Can't SYNC while not connected with my master | without a connection to its primary",
+                "NOMASTERLINK Can't SYNC while not connected with my master | disconnected from its primary",
                 "LOADING Redis is loading the dataset in memory | loading its data",
-                "NOAUTH Authentication required. | correct those of the URI",
+                "NOAUTH Authentication required. | check the username and password in the URI",
                 "NOPERM this user has no permissions to run the 'psync' command | +psync",
-                "ERR something else | refuses: ERR something else"
+                "ERR something else | rejected the replication request: ERR something else"
             })
     void aRefusalIsExplainedAndTriedAgain(String refusal, String explanation) throws Exception {
         AtomicReference<String> answer = new AtomicReference<>("-" + refusal + "\r\n");
@@ -170,7 +170,7 @@ class PsyncSourceTest {
         try (Peer peer = new Peer(command -> answer(command, "-ERR unknown command 'PSYNC'\r\n"));
                 Received received = receive(peer, folder)) {
             received.awaitTold("stopped", 1);
-            assertThat(received.reported.get(0)).contains("does not offer replication");
+            assertThat(received.reported.get(0)).contains("replication is not available");
         }
     }
 
@@ -189,8 +189,8 @@ class PsyncSourceTest {
             Received.until(
                     "it is told",
                     () -> received.reported.stream()
-                            .anyMatch(text -> text.contains("Expected the answer of a Redis or Valkey server")
-                                    || text.contains("where nothing was to be continued")));
+                            .anyMatch(text -> text.contains("Unexpected reply to PSYNC")
+                                    || text.contains("no partial resync was requested")));
             answer.set(copy("abc", ""));
             received.awaitTold("arrived", 1);
             assertThat(received.current().endOffset()).isEqualTo(100);
@@ -233,7 +233,7 @@ class PsyncSourceTest {
             received.awaitTold("continued", 2);
             assertThat(received.reported)
                     .anyMatch(text -> text.startsWith("disconnected")
-                            && text.contains(peer.address() + " has sent nothing for 400 ms"));
+                            && text.contains(peer.address() + " has sent no data for 400 ms"));
             assertThat(received.current().endOffset()).isEqualTo(102);
         }
     }
@@ -260,7 +260,7 @@ class PsyncSourceTest {
                     impatient())) {
                 received.awaitTold("disconnected", 1);
                 assertThat(received.reported)
-                        .anyMatch(text -> text.contains("has sent nothing for 300 ms, and answers nobody else"));
+                        .anyMatch(text -> text.contains("has sent no data for 300 ms, and is not responding on other connections either"));
             }
         }
     }
@@ -291,7 +291,7 @@ class PsyncSourceTest {
             received.awaitTold("waiting", 1);
             assertThat(received.reported)
                     .anyMatch(
-                            reported -> reported.matches(".*the spool cannot be written.*Its folder /.*Free space.*"));
+                            reported -> reported.matches(".*cannot write to the spool.*The spool directory /.*Free up space.*"));
             long end = received.current().endOffset();
             Files.move(aside, generation);
             Received.until("it goes on", () -> received.current().endOffset() > end);
@@ -315,7 +315,7 @@ class PsyncSourceTest {
             assertThat(second.heard).contains("PSYNC " + ID + " 103");
             assertThat(received.reported).anyMatch(text -> text.contains("it is not a replica any more"));
             received.source.close();
-            assertThat(received.source.state()).isEqualTo(new SourceState.Stopped("it was closed"));
+            assertThat(received.source.state()).isEqualTo(new SourceState.Stopped("the replication link was closed"));
         }
     }
 
@@ -342,7 +342,7 @@ class PsyncSourceTest {
             assertThat(ends.get()).isLessThanOrEqualTo(1);
             assertThat(snapshot.get()).isLessThanOrEqualTo(sound.length());
         }
-        assertThat(errors).hasSizeBetween(1000, 9999).allMatch(text -> text.startsWith("Expected the answer of"));
+        assertThat(errors).hasSizeBetween(1000, 9999).allMatch(text -> text.startsWith("Unexpected reply to"));
     }
 
     /** What counts bytes of a snapshot, and how often it ended. */

@@ -30,7 +30,7 @@ class PsyncSupportIT {
                 PsyncSupport offer = PsyncSupport.probe(access, access.shards(), PsyncName.DEFAULT);
                 assertThat(offer.verdict()).isEqualTo(PsyncSupport.Verdict.NOT_READY);
                 assertThat(offer.reason())
-                        .startsWith("neither the primary nor a replica that is in sync")
+                        .startsWith("neither the primary nor an in-sync replica")
                         .contains(":" + replica + " REPLICA");
             });
         }

@@ -15,6 +15,7 @@ import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
 import dev.lockstep.sync.internal.spool.SpoolRecord;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import io.netty.channel.EventLoopGroup;
 import java.io.IOException;
@@ -89,17 +90,17 @@ public final class Received implements AutoCloseable, SourceListener {
     }
 
     @Override
-    public void onDisconnected(String why) {
+    public void onDisconnected(Message why) {
         reported.add("disconnected: " + why);
     }
 
     @Override
-    public void onRefused(String why) {
+    public void onRefused(Message why) {
         reported.add("refused: " + why);
     }
 
     @Override
-    public void onPaused(String why) {
+    public void onPaused(Message why) {
         reported.add("waiting: " + why);
     }
 
