@@ -34,7 +34,7 @@ class MigrationGuideIT {
     private static final Duration BOUND = Duration.ofSeconds(90);
     private static final Pattern COMMAND = Pattern.compile("(?m)^ *lockstep (.+)$");
     private static final List<String> PSYNC = List.of("PSYNC", "SYNC", "REPLCONF");
-    private static final String AS_REPLICA = "follows it as a replica";
+    private static final String AS_REPLICA = "will connect as a replica";
     private static final String NO_EVENTS = "Changed keys cannot be detected";
 
     /** What the page says that a service refuses, beyond its model. Where the page does not know, the test takes the harder case. */

@@ -67,7 +67,7 @@ class StandbyGuideIT {
             awaitEqual(copy);
             await().atMost(BOUND)
                     .untilAsserted(() -> assertThat(run(steps.get(0), 1).out())
-                            .contains("The source is not lost")
+                            .contains("The source is still at least partly reachable")
                             .doesNotContain("It is not known"));
 
             a.dataNodes().forEach(node -> node.command("SAVE"));

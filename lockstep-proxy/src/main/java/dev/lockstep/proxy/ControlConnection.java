@@ -79,7 +79,7 @@ final class ControlConnection {
         Channel channel = connected.channel();
         Future<?> timeout = channel.eventLoop()
                 .schedule(
-                        () -> fail(new TimeoutException("it does not answer")),
+                        () -> fail(new TimeoutException("the server is not responding")),
                         REPLY_TIMEOUT_SECONDS,
                         TimeUnit.SECONDS);
         reply.whenComplete((text, cause) -> timeout.cancel(false));
@@ -135,7 +135,7 @@ final class ControlConnection {
                 text = in.readCharSequence(bulkBytes, StandardCharsets.UTF_8).toString();
             }
             if (replies.isEmpty()) {
-                fail(new IOException("it answered " + text));
+                fail(new IOException("the server returned " + text));
             } else {
                 replies.remove().complete(text);
             }

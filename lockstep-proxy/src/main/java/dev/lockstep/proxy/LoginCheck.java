@@ -46,7 +46,7 @@ final class LoginCheck {
                                 ? logInWithRetry(server, login)
                                 : CompletableFuture.completedFuture(Map.of(
                                         ProxyRisk.LOGIN,
-                                        "The proxy cannot read its login: " + Causes.rootMessage(cause))),
+                                        "The proxy cannot read its credentials: " + Causes.rootMessage(cause))),
                         loop)
                 .thenCompose(warnings -> warnings);
     }
@@ -79,8 +79,8 @@ final class LoginCheck {
         if (Causes.find(failure, SSLHandshakeException.class) != null) {
             return Map.of(
                     ProxyRisk.CERTIFICATE,
-                    "The TLS handshake with " + server + " fails (" + Causes.rootMessage(failure)
-                            + "). Check its certificate, and caFile, certFile and keyFile in the URI");
+                    "The TLS handshake with " + server + " failed (" + Causes.rootMessage(failure)
+                            + "). Check the server's certificate, and caFile, certFile and keyFile in the URI");
         }
         return failure.getCause() instanceof ConnectException || failure.getCause() instanceof NoRouteToHostException
                 ? Map.of(ProxyRisk.CONNECT, takesNoConnections(server, Causes.rootMessage(failure)))
@@ -88,7 +88,7 @@ final class LoginCheck {
     }
 
     static String takesNoConnections(NodeAddress server, String reason) {
-        return "Server " + server + " answers on open connections, but takes no new ones (" + reason
+        return "Server " + server + " responds on existing connections, but does not accept new ones (" + reason
                 + "). Check the firewall, and the server's bind and maxclients";
     }
 
@@ -103,9 +103,10 @@ final class LoginCheck {
         if (isRefusal(reply)) {
             warnings.put(
                     ProxyRisk.LOGIN,
-                    (ofSentinels ? "Sentinel " : "Server ") + server + " refuses the proxy's login ("
-                            + reply.substring(1) + "), so the proxy may not follow the next failover."
-                            + " Correct the proxy's password, or the user on that server");
+                    (ofSentinels ? "Sentinel " : "Server ") + server + " rejects the proxy's credentials ("
+                            + reply.substring(1)
+                            + "), so the proxy may not follow the next failover. Correct the proxy's password, or"
+                            + " the user on that server");
         }
         if (ErrorReplies.isMaxClients(reply)) {
             warnings.put(ProxyRisk.CONNECT, takesNoConnections(server, reply.substring(1)));

@@ -55,7 +55,7 @@ final class PrimaryRoute {
         Node primary = watcher.current().shards().get(0).primary();
         if (primary == null) {
             close();
-            setUnavailable("No server is the primary" + successorProblems());
+            setUnavailable("No primary is available" + successorProblems());
             return true;
         }
         NodeAddress address = primary.address();
@@ -78,7 +78,7 @@ final class PrimaryRoute {
                 || isolated;
         if (paused) {
             setUnavailable(
-                    isolated ? "The primary " + address + " is isolated" : "The sentinels are replacing " + address);
+                    isolated ? "The primary " + address + " is isolated" : "The sentinels are failing over " + address);
         } else if (!primary.reachable() && (verifier == null || !verifier.isBusy())) {
             setUnavailable("The primary " + address + " cannot be probed: " + primary.problem() + successorProblems());
         } else if (verifier != null && verifier.isVerified()) {
@@ -112,7 +112,7 @@ final class PrimaryRoute {
     private void warnIfDataMayBeOlder(Node primary) {
         ReplicationInfo info = primary.info();
         if (primary.address().equals(previousAddress)) {
-            LOG.warn("The primary {} has restarted, and has only what it had saved to disk", previousAddress);
+            LOG.warn("The primary {} has restarted, and has only the data that it had saved to disk", previousAddress);
         } else if (replicationId != null && info != null && !replicationId.equals(info.parentReplicationId())) {
             LOG.warn(
                     "The new primary {} does not continue the previous one's replication stream, so it may have older data",
@@ -133,7 +133,7 @@ final class PrimaryRoute {
                 return;
             }
             verifier.close();
-            watcher.suspect(primary.address(), "the proxy's control connection has ended");
+            watcher.suspect(primary.address(), "the proxy's control connection was closed");
         }
         if (runId != null) {
             verifierStartedAtNanos = nowNanos;
@@ -144,7 +144,7 @@ final class PrimaryRoute {
     private void setAvailable(NodeAddress address, PrimaryVerifier verified) {
         if (!address.equals(available)) {
             LOG.info(
-                    "Connections go to {}{}",
+                    "Routing connections to {}{}",
                     address,
                     Hosts.isIpLiteral(address.host()) ? "" : ", at " + verified.reachedAddress());
             onConnectSucceeded();
@@ -156,7 +156,7 @@ final class PrimaryRoute {
 
     private void setUnavailable(String reason) {
         if (!reason.equals(problem) && firstPrimary.isDone() && !firstPrimary.isCompletedExceptionally()) {
-            LOG.warn("{}. New connections wait", reason);
+            LOG.warn("{}. New connections are held until a primary is available", reason);
         }
         available = null;
         problem = reason;
@@ -169,7 +169,7 @@ final class PrimaryRoute {
                 && connectProblem == null
                 && nowNanos - connectFailure.firstNanos > CONNECT_FAILURE_NANOS) {
             connectProblem = LoginCheck.takesNoConnections(available, Causes.rootMessage(cause));
-            LOG.warn("{}. New connections wait", connectProblem);
+            LOG.warn("{}. New connections are held until a primary is available", connectProblem);
         }
     }
 

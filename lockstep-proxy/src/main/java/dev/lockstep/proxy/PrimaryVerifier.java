@@ -81,7 +81,7 @@ final class PrimaryVerifier {
         boolean matches = expected.equals(new InfoText(requireSuccess(reply)).field("run_id"));
         context.watcher().landed(node, matches, null);
         if (!matches) {
-            throw new IllegalStateException("another process answers at its address");
+            throw new IllegalStateException("a different server process now responds at its address");
         }
     }
 
@@ -102,7 +102,7 @@ final class PrimaryVerifier {
 
     private static String requireSuccess(String reply) {
         if (reply.startsWith("-")) {
-            throw new IllegalStateException("it answered " + reply.substring(1));
+            throw new IllegalStateException("it returned " + reply.substring(1));
         }
         return reply;
     }
@@ -127,8 +127,9 @@ final class PrimaryVerifier {
         // Only a server that is still there has rejected the connection.
         return control.send("INFO", "server").thenApply(reply -> {
             throw new ProxyException(
-                    "it rejects a connection without a client certificate (" + Causes.rootMessage(cause)
-                            + "). Add --lend-certificate to let every client of the proxy use that of the URI");
+                    "it rejects connections without a client certificate (" + Causes.rootMessage(cause)
+                            + "). Add --lend-certificate to let all clients of the proxy use the certificate from"
+                            + " the URI");
         });
     }
 
@@ -141,7 +142,8 @@ final class PrimaryVerifier {
         }
         unfit = true;
         throw new ProxyException(
-                "it asks for no password, and --bind would open it to the network. Set a password, require client certificates with --tls-ca, or add --allow-no-password");
+                "it requires no password, and --bind would expose it to the network. Set a password,"
+                        + " require client certificates with --tls-ca, or add --allow-no-password");
     }
 
     private void onVerified(@Nullable Throwable cause) {

@@ -85,8 +85,8 @@ public final class Proxy implements AutoCloseable {
         this.closers = closers;
         Deployment deployment = settings.deployment;
         if (settings.ipv4Only && !(settings.address.getAddress() instanceof Inet4Address)) {
-            throw new ProxyException("--ipv4-only needs an IPv4 address, but the proxy is to listen on "
-                    + Peer.text(settings.address) + ". Name one such as 0.0.0.0");
+            throw new ProxyException("--ipv4-only requires an IPv4 address, but the listen address is "
+                    + Peer.text(settings.address) + ". Specify an IPv4 address such as 0.0.0.0");
         }
         TlsContext clientTls = settings.clientTls == null ? null : TlsContext.fromClients(settings.clientTls);
         NetworkThreads threads = NetworkThreads.start(2);
@@ -179,7 +179,8 @@ public final class Proxy implements AutoCloseable {
         if (primary != null && primary.runId() == null) {
             throw new ProxyException(
                     primary.address()
-                            + " reports no run ID, so the proxy cannot verify it. Name the servers themselves, and a user who may run INFO");
+                            + " reports no run ID, so the proxy cannot verify it. Specify the addresses of the"
+                            + " servers themselves, and a user that is allowed to run INFO");
         }
     }
 
@@ -268,7 +269,7 @@ public final class Proxy implements AutoCloseable {
         listener.close().await();
         int open = status().connections();
         if (open > 0) {
-            LOG.info("The drain has ended. Closing {} connections", open);
+            LOG.info("Finished draining. Closing the remaining connections: {}", open);
         }
         awaitDrained(LAST_REPLIES_TIMEOUT, /* endRequests= */ true);
     }

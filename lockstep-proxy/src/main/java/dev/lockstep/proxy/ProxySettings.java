@@ -39,8 +39,8 @@ public final class ProxySettings {
             throw new IllegalArgumentException(clusterRefusal(deployment));
         }
         if (deployment.database() != 0) {
-            throw new IllegalArgumentException("The URI names database " + deployment.database()
-                    + ", but each client selects its own. Move the number to the clients' settings");
+            throw new IllegalArgumentException("The URI specifies database " + deployment.database()
+                    + ", but each client of the proxy selects its own. Set the database in the clients instead");
         }
         this.deployment = deployment;
     }
@@ -61,12 +61,13 @@ public final class ProxySettings {
     /** Where clients connect; default 127.0.0.1:6379. Port 0 takes a free port. */
     public ProxySettings bind(String host, int port) {
         if (port < 0 || port > 65_535) {
-            throw new IllegalArgumentException("--port got " + port + "; expected a number up to 65535");
+            throw new IllegalArgumentException("Invalid value " + port + " for --port: expected a number up to 65535");
         }
         InetSocketAddress resolved = new InetSocketAddress(host, port);
         if (resolved.isUnresolved()) {
             throw new IllegalArgumentException(
-                    "--bind got " + host + "; expected an address of this machine without a port, such as 0.0.0.0");
+                    "Invalid value '" + host
+                            + "' for --bind: expected a local address without a port, such as 0.0.0.0");
         }
         address = resolved;
         inheritedSocket = null;
@@ -92,7 +93,7 @@ public final class ProxySettings {
     /** How long a new connection waits for a primary. The default of a minute covers a failover with Sentinel's defaults. */
     public ProxySettings maxWait(Duration time) {
         if (time.isNegative() || time.isZero()) {
-            throw new IllegalArgumentException("--max-wait must be above zero, such as 30s");
+            throw new IllegalArgumentException("--max-wait must be positive, for example 30s");
         }
         maxWait = time;
         return this;
@@ -101,7 +102,8 @@ public final class ProxySettings {
     /** How many connections may wait for a primary; default 10,000. */
     public ProxySettings maxWaiting(int connections) {
         if (connections < 0) {
-            throw new IllegalArgumentException("--max-waiting got " + connections + "; expected 0 or more");
+            throw new IllegalArgumentException("Invalid value " + connections
+                    + " for --max-waiting: expected 0 or more");
         }
         maxWaiting = connections;
         return this;

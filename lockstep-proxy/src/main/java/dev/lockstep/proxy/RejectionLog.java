@@ -27,7 +27,7 @@ final class RejectionLog {
     void update(long nowNanos) {
         if (rejections > 0 && nowNanos - minuteEndNanos >= 0) {
             if (rejections > LINES_PER_MINUTE) {
-                LOG.warn("{} more clients were rejected in the last minute", rejections - LINES_PER_MINUTE);
+                LOG.warn("Additional clients rejected in the last minute: {}", rejections - LINES_PER_MINUTE);
             }
             rejections = 0;
         }

@@ -86,14 +86,14 @@ final class Relay implements Peer.Listener {
         if (peer == client) {
             logRejection("the TLS handshake failed: " + reason);
         } else {
-            LOG.debug("No TLS handshake with {}: {}", peer.remoteAddress(), reason);
+            LOG.debug("TLS handshake with {} failed: {}", peer.remoteAddress(), reason);
         }
     }
 
     @Override
     public void onTimeout(Peer peer) {
         logRejection((peer == client ? "its host" : "the host of " + peer.remoteAddress())
-                + " has acknowledged nothing within keepAliveTimeout, so the connection is closed");
+                + " did not acknowledge any data within keepAliveTimeout, so the connection was closed");
     }
 
     /** Connects, waits or gives up, by the route's present state. */
@@ -180,9 +180,9 @@ final class Relay implements Peer.Listener {
         boolean connectionFits = limits.addConnection();
         boolean bytesFit = limits.addBytes(heldRequests.readableBytes(), heldRequests.readableBytes());
         if (requestsEnded) {
-            refuse("the client has closed its side");
+            refuse("the client has half-closed the connection");
         } else if (!connectionFits || !bytesFit) {
-            refuse(connectionFits ? "too many bytes wait" : "too many connections wait");
+            refuse(connectionFits ? "too many request bytes are buffered" : "too many connections are waiting");
         } else {
             updateReading();
         }
@@ -192,7 +192,7 @@ final class Relay implements Peer.Listener {
     public void onBytes(Peer peer, ByteBuf bytes) {
         if (peer == server) {
             if (ByteBufUtil.equals(bytes, bytes.readerIndex(), WRONGPASS, 0, WRONGPASS.readableBytes())) {
-                logRejection("the primary answered WRONGPASS. Its ACL LOG names the client " + peer.localAddress());
+                logRejection("the primary returned WRONGPASS. Its ACL LOG lists the client as " + peer.localAddress());
             }
             onReplies(bytes);
         } else if (peer != client || requestsEnded || state == State.CLOSED) {
@@ -216,7 +216,7 @@ final class Relay implements Peer.Listener {
         heldRequests.writeBytes(bytes);
         bytes.release();
         if (waiting && !limits.addBytes(added, heldRequests.readableBytes())) {
-            refuse("too many bytes wait");
+            refuse("too many request bytes are buffered");
         } else {
             updateReading();
         }
@@ -254,7 +254,7 @@ final class Relay implements Peer.Listener {
     @Override
     public void onEndOfInput(Peer peer) {
         if (peer == client) {
-            endRequests("the client has closed its side");
+            endRequests("the client has half-closed the connection");
         } else if (peer == server && state == State.CONNECTING) {
             awaitPrimary();
         } else if (peer == server) {

@@ -58,7 +58,7 @@ final class Relays {
             public void channelActive(ChannelHandlerContext context) {
                 rejections.add(
                         Peer.text(context.channel().remoteAddress()),
-                        "the file descriptors suffice for only " + maxConnections + " connections. Raise ulimit -n",
+                        "the file descriptor limit allows only " + maxConnections + " connections. Raise ulimit -n",
                         System.nanoTime());
                 context.writeAndFlush(Unpooled.copiedBuffer(
                                 "-ERR max number of clients reached\r\n", StandardCharsets.US_ASCII))
@@ -92,7 +92,7 @@ final class Relays {
         if (endingRequests) {
             List.copyOf(all).stream()
                     .filter(relay -> nowNanos - relay.acceptedAtNanos >= MIN_LIFETIME.toNanos())
-                    .forEach(relay -> relay.endRequests("it is shutting down"));
+                    .forEach(relay -> relay.endRequests("the proxy is shutting down"));
         }
         if (drained != null && all.isEmpty()) {
             drained.countDown();

@@ -86,7 +86,8 @@ final class RiskMonitor {
             case REPLICA -> unreachableReplica(shard);
             case SENTINELS -> {
                 String problem = sentinelProblem(watcher.sentinels());
-                yield problem == null ? null : problem + ". There may be no failover until they are back";
+                yield problem == null ? null : problem
+                        + ". Failover may be impossible until the sentinels are reachable again";
             }
             case ISOLATION -> isolation();
             case CERTIFICATE -> certFileWarning != null ? certFileWarning : firstChecked(risk);
@@ -115,7 +116,7 @@ final class RiskMonitor {
     private static @Nullable String unreachableReplica(Shard shard) {
         for (Node replica : shard.replicas()) {
             if (replica.promotable() && replica.cause().isOutOfReach() && shard.hasInStep(replica)) {
-                return "The proxy could not follow a failover to replica " + replica.address() + ": "
+                return "The proxy would be unable to follow a failover to replica " + replica.address() + ": "
                         + replica.problem();
             }
         }
@@ -140,14 +141,15 @@ final class RiskMonitor {
                 + " sentinels nor all of its replicas confirm it. Check the network and the sentinels"
                 + (watcher.deployment().holdWhenIsolated()
                         ? ""
-                        : ". Writes may get lost meanwhile. To hold them instead, add holdWhenIsolated=yes to the URI");
+                        : ". Writes may be lost in the meantime. To hold them instead, add holdWhenIsolated=yes"
+                                + " to the URI");
     }
 
     private void report(ProxyRisk risk, @Nullable String warning) {
         if (warning == null) {
             ticksSeen.remove(risk);
             if (reported.remove(risk) != null) {
-                LOG.info("The risk '{}' is gone", risk.name().toLowerCase(Locale.ROOT));
+                LOG.info("The risk '{}' is resolved", risk.name().toLowerCase(Locale.ROOT));
             }
         } else if (ticksSeen.merge(risk, 1, Integer::sum) >= TICKS_UNTIL_REPORTED
                 && !warning.equals(reported.put(risk, warning))) {

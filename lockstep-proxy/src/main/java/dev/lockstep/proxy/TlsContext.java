@@ -89,7 +89,7 @@ final class TlsContext {
             }
             return (JdkSslContext) builder.build();
         } catch (IOException | GeneralSecurityException e) {
-            throw new ProxyException("The certificates or the key for TLS cannot be used: " + Causes.rootMessage(e));
+            throw new ProxyException("Cannot load the TLS certificates or private key: " + Causes.rootMessage(e));
         }
     }
 }

@@ -50,7 +50,8 @@ final class Transport {
         if (!EPOLL && System.getProperty("os.name").equals("Linux")) {
             LoggerFactory.getLogger(Transport.class)
                     .warn(
-                            "A command that is sent on a dead connection may hang for 15 minutes. The limit needs epoll, {}",
+                            "A command sent on a dead connection may hang for 15 minutes. Limiting this time"
+                                    + " requires epoll, {}",
                             whyUnavailable());
         }
     }
@@ -58,7 +59,8 @@ final class Transport {
     private static String whyUnavailable() {
         Throwable cause = Epoll.unavailabilityCause();
         return "which is not available (" + (cause == null ? "turned off" : Causes.rootMessage(cause))
-                + "). If /tmp is mounted noexec, name another folder with JDK_JAVA_OPTIONS=-Dio.netty.native.workdir=FOLDER";
+                + "). If /tmp is mounted noexec, specify another directory with"
+                + " JDK_JAVA_OPTIONS=-Dio.netty.native.workdir=DIRECTORY";
     }
 
     /** @param descriptor has passed {@link #addressOfInherited} */
@@ -69,7 +71,7 @@ final class Transport {
     /** @throws IllegalArgumentException if the proxy cannot accept connections on this file descriptor */
     static InetSocketAddress addressOfInherited(int descriptor) {
         if (!EPOLL) {
-            throw new IllegalArgumentException("Socket activation needs epoll, " + whyUnavailable());
+            throw new IllegalArgumentException("Socket activation requires epoll, " + whyUnavailable());
         }
         Map<String, String> info = new HashMap<>();
         try {
@@ -78,7 +80,7 @@ final class Transport {
                 info.put(field[0], field[field.length - 1]);
             }
         } catch (IOException e) {
-            throw new IllegalArgumentException("The inherited socket cannot be examined: " + e, e);
+            throw new IllegalArgumentException("Cannot inspect the inherited socket: " + e, e);
         }
         // Only Unix sockets have this field.
         InetSocketAddress address = info.containsKey("scm_fds") ? null : new Socket(descriptor).localAddress();

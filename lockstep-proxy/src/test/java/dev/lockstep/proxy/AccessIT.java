@@ -84,7 +84,7 @@ class AccessIT {
                 log.await(stranger.address(), "TLS handshake");
                 try (Wire plain = new Wire(proxy)) {
                     plain.send("AUTH secret");
-                    log.await(plain.address(), "it does not use TLS");
+                    log.await(plain.address(), "the peer does not use TLS");
                 }
                 until(() -> proxy.status().connections() == 1);
             }

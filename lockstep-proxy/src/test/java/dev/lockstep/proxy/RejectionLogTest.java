@@ -19,7 +19,7 @@ class RejectionLogTest {
 
             assertThat(log.lines)
                     .endsWith(
-                            "50 more clients were rejected in the last minute",
+                            "Additional clients rejected in the last minute: 50",
                             "Client 10.0.0.2:1 was rejected: a reason");
         }
     }

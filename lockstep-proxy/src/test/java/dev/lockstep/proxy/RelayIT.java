@@ -159,7 +159,7 @@ class RelayIT {
                     Wire large = new Wire(proxy)) {
                 assertThat(late.call("INCR dropped")).startsWith("-MASTERDOWN").contains("--max-wait");
                 assertThat(large.call("INCR dropped" + "\n".repeat(WaitLimits.MAX_BYTES_PER_CONNECTION)))
-                        .contains("too many bytes");
+                        .contains("too many request bytes");
             }
             try (Wire patient = new Wire(proxy)) {
                 patient.send("INCR kept");

@@ -41,12 +41,12 @@ class RisksIT {
                     deployment(redis).toBuilder().credentials("probe", "old").build()))) {
                 redis.dataNodes().forEach(node -> node.command("ACL", "SETUSER", "probe", "resetpass", ">new"));
 
-                log.await(":" + primary.port() + " refuses the proxy's login", "WRONGPASS");
+                log.await(":" + primary.port() + " rejects the proxy's credentials", "WRONGPASS");
                 assertThat(proxy.risks()).containsExactly(ProxyRisk.LOGIN);
 
                 primary.kill();
                 replica.command("CLIENT", "KILL", "USER", "probe"); // as a sentinel does
-                log.await("New connections wait", ":" + replica.port(), "WRONGPASS");
+                log.await("New connections are held", ":" + replica.port(), "WRONGPASS");
             }
         }
     }
@@ -63,7 +63,7 @@ class RisksIT {
             until(() -> proxy.risks().contains(ProxyRisk.CONNECT));
             try (Wire waiting = new Wire(proxy)) {
                 waiting.send("PING");
-                log.await(":" + port + " answers on open connections", "New connections wait");
+                log.await(":" + port + " responds on existing connections", "New connections are held");
                 assertThat(proxy.status().primary()).isNull();
 
                 open.call("CONFIG SET bind 127.0.0.1");
@@ -81,7 +81,7 @@ class RisksIT {
             redis.dataNodes().stream().filter(node -> node != replica).forEach(node -> node.command(createUser));
             try (Proxy proxy = Proxy.start(settings(
                     deployment(redis).toBuilder().credentials("probe", "secret").build()))) {
-                log.await(":" + replica.port() + " refuses the proxy's login");
+                log.await(":" + replica.port() + " rejects the proxy's credentials");
                 assertThat(proxy.risks()).containsExactly(ProxyRisk.LOGIN);
 
                 replica.command(createUser);
@@ -98,7 +98,7 @@ class RisksIT {
             try (Proxy proxy = Proxy.start(settings(deployment(redis).toBuilder()
                     .addressTranslation(node -> node.port() == port ? new NodeAddress("127.0.0.2", port) : node)
                     .build()))) {
-                log.await("could not follow a failover to replica 127.0.0.2:" + port);
+                log.await("would be unable to follow a failover to replica 127.0.0.2:" + port);
                 assertThat(proxy.risks()).containsExactly(ProxyRisk.REPLICA);
             }
         }

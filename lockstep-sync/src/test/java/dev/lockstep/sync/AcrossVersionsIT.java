@@ -194,7 +194,7 @@ class AcrossVersionsIT {
             assumeTrue(Releases.knows(source, "HPEXPIREAT") && !Releases.knows(target, "HPEXPIREAT"));
             source.primary().command("HSET", "plain", "a", "1");
             assertThat(settings(source, target).preflight().findings().toString())
-                    .contains("has no value now");
+                    .contains("currently has no values");
             writeFieldTtl(source, target);
             source.primary().command("COPY", "with times", "again");
             assertThat(settings(source, target).exclude("again").preflight().obstacles())
@@ -228,7 +228,7 @@ class AcrossVersionsIT {
             writeFieldTtl(source, target);
             source.primary().command("HSET", "with times", "large", "x".repeat(2 << 20));
             assertThat(settings(source, target).preflight().findings().toString())
-                    .contains("only sampled", "left 1 of these unread", "counts 1 values with fields that expire");
+                    .contains("Only a sample", "skipped 1 of these", "reports 1 hash key with field TTLs");
         }
     }
 

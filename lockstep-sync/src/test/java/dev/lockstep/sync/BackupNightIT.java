@@ -194,7 +194,7 @@ class BackupNightIT {
 
                 @Override
                 public void warning(String text) {
-                    if (text.contains("waits up to")) {
+                    if (text.contains("Waiting up to")) {
                         giver.command("CLUSTER", "SETSLOT", slot, "STABLE");
                     }
                 }
@@ -205,13 +205,13 @@ class BackupNightIT {
                     .listener(resharding)
                     .run();
             assertThat(result.targetKeys()).isEqualTo(500);
-            assertThat(result.warnings()).anyMatch(text -> text.contains("waits up to"));
+            assertThat(result.warnings()).anyMatch(text -> text.contains("Waiting up to"));
 
             giver.command("SET", "lockstep:load:{b}:nosuch:1", "left over");
             assertThat(load.with(settings -> settings.include("nosuch:*"))
                             .check()
                             .warnings())
-                    .anyMatch(text -> text.contains("takes no key"))
+                    .anyMatch(text -> text.contains("No key in the files matches"))
                     .anyMatch(text -> text.contains("An unfinished load"));
         }
     }

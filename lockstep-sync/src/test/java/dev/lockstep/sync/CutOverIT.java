@@ -257,7 +257,7 @@ class CutOverIT {
                 Sync sync = start(source, target)) {
             assertThatThrownBy(() -> sync.cutOver(HOLD, () -> true, text -> {}))
                     .isInstanceOf(SyncException.class)
-                    .hasMessageContaining("dead after 2000 ms; expected at least 15000")
+                    .hasMessageContaining("down-after-milliseconds is 2000; expected at least 15000")
                     .hasMessageContaining("SENTINEL SET mymaster down-after-milliseconds 30000");
         }
     }

@@ -241,7 +241,7 @@ class CutOverOrderIT {
                 });
                 CutOverOrder order = CutOverOrder.to(at(target));
                 target.primary().command("ACL", "SETUSER", "default", "-command");
-                assertThatThrownBy(order.comparePaused(true)::give).hasMessageContaining("may not call COMMAND INFO");
+                assertThatThrownBy(order.comparePaused(true)::give).hasMessageContaining("not allowed to run COMMAND INFO");
                 assertThat(logOfSync).noneMatch(line -> line.contains("Pausing"));
 
                 target.primary().command("ACL", "SETUSER", "default", "+command");

@@ -149,7 +149,7 @@ class KeywiseIT {
                 assertThat(source.primary().calls("scan")).isEqualTo(scans);
                 Copies.awaitInStep(sync, BOUND);
             }
-            assertThat(warnings).singleElement().asString().contains("unknown command", "equal once writes rest");
+            assertThat(warnings).singleElement().asString().contains("unknown command", "converges once writes stop");
         }
     }
 
@@ -341,7 +341,7 @@ class KeywiseIT {
 
             allowAllBut(source, "-psync");
             assertThat(settings.preflight().obstacles())
-                    .anyMatch(finding -> finding.message().contains("was begun by PSYNC"));
+                    .anyMatch(finding -> finding.message().contains("was started with PSYNC"));
             try (Sync sync = settings.start()) {
                 Copies.awaitTrouble(sync, BOUND, "the user has no permission to replicate");
             }
@@ -419,7 +419,7 @@ class KeywiseIT {
             SyncSettings right = through.psyncCommand("xk7hu");
             Preflight checked = right.preflight();
             assertThat(checked.obstacles()).isEmpty();
-            assertThat(checked.toString()).contains("as a replica does").doesNotContainIgnoringCase("xk7");
+            assertThat(checked.toString()).contains("will connect as a replica").doesNotContainIgnoringCase("xk7");
             assertThat(Copies.fullCopies(source.primaries())).isEqualTo("sync_full:0");
             try (Sync sync = right.start()) {
                 assertEqual(sync, source, target, 1);

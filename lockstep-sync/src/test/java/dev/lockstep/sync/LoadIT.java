@@ -153,7 +153,7 @@ class LoadIT {
                     })
                     .run();
 
-            assertThat(result.warnings()).anyMatch(warning -> warning.startsWith("The load starts again"));
+            assertThat(result.warnings()).anyMatch(warning -> warning.startsWith("Restarting the load"));
             assertThat(target.primary().command("STRLEN", "counted")).isEqualTo(50L * commands.length);
         }
     }

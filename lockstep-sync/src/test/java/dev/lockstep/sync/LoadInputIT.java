@@ -238,7 +238,7 @@ class LoadInputIT {
         file("one.rdb", snapshotOf("a", "both"));
         file("two.rdb", snapshotOf("b", "both"));
 
-        assertRefused(load(target, folder), "key 'both'", "one.rdb and in", "two.rdb");
+        assertRefused(load(target, folder), "key 'both'", "one.rdb and ", "two.rdb");
 
         load(target, folder).with(settings -> settings.exclude("both")).run();
         assertThat(keys()).containsExactly("a", "b");

@@ -345,7 +345,7 @@ class LoadMemoryIT {
         server.command("CONFIG", "SET", "maxmemory-policy", policy);
         limit(used() + 5_000_000);
 
-        besideAWriter(() -> assertThatThrownBy(load::run).hasMessageContaining("The load has stopped"));
+        besideAWriter(() -> assertThatThrownBy(load::run).hasMessageContaining("The load stopped"));
 
         assertThat(server.command("DBSIZE")).isEqualTo(0L);
     }
@@ -364,7 +364,7 @@ class LoadMemoryIT {
         server.command("FLUSHALL", "SYNC");
         limit(used() + 16_000_000);
 
-        besideAWriter(() -> assertThatThrownBy(load::run).hasMessageContaining("The load has stopped"));
+        besideAWriter(() -> assertThatThrownBy(load::run).hasMessageContaining("The load stopped"));
     }
 
     @Test
@@ -427,7 +427,7 @@ class LoadMemoryIT {
         LoadResult result = load.run();
 
         assertThat(result.warnings())
-                .anyMatch(text -> text.contains("starts again"))
+                .anyMatch(text -> text.contains("Restarting the load"))
                 .noneMatch(text -> text.contains("were not loaded"));
         assertThat(result.targetKeys()).isEqualTo(3_999);
         assertThat(result.expired()).isEqualTo(4_000);

@@ -200,7 +200,7 @@ class LoadTargetIT {
         assertThat(with(Existing.KEEP, load).run().warnings())
                 .singleElement()
                 .asString()
-                .contains("v1 is left out");
+                .contains("Skipping the function library v1");
         assertThat(server.command("FCALL", "other", "0")).isEqualTo("lost");
         with(Existing.WIPE, load).check();
         assertThat(server.command("FCALL", "checkout", "0")).isEqualTo("v2");
@@ -352,7 +352,7 @@ class LoadTargetIT {
         if (database == 0) {
             assertThatThrownBy(load::run).hasMessageContaining("was flushed during the load");
         } else {
-            assertThat(load.run().warnings()).singleElement().asString().contains("has run FLUSHDB");
+            assertThat(load.run().warnings()).singleElement().asString().contains("FLUSHDB was run on");
         }
     }
 

@@ -241,7 +241,7 @@ class MappingIT {
                 LocalDeployment target = start("standalone")) {
             run(source, "ACL SETUSER default -psync; SELECT 2; MSET a 1 b 1");
             SyncSettings settings = Copies.slow(source, target, spool).mapDatabase(2, 0);
-            assertThatThrownBy(settings::start).hasMessageContainingAll("needs PSYNC", "--databases");
+            assertThatThrownBy(settings::start).hasMessageContainingAll("requires PSYNC", "--databases");
             try (Sync sync = Copies.inStep(settings.databases(Set.of(2)), BOUND)) {
                 run(source, "SELECT 2; DEL a; INCR b");
                 Copies.awaitInStep(sync, BOUND);

@@ -51,7 +51,7 @@ class ModulesIT {
                 source.primary().command("SET", "after", "1");
                 Received.until(
                         "the key behind them", () -> "1".equals(target.primary().command("GET", "after")));
-                assertThat(reported).hasSize(2).last().asString().startsWith("FT.CREATE was called at the source");
+                assertThat(reported).hasSize(2).last().asString().startsWith("FT.CREATE was run on the source");
                 assertThat(target.primary().command("GET", "before")).isEqualTo("1");
             }
         }

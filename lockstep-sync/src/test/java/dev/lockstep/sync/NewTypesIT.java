@@ -116,7 +116,7 @@ class NewTypesIT {
     }
 
     @ParameterizedTest
-    @CsvSource({"REDIS0014, 28, an array", "VALKEY081, 23, a path hash", "REDIS0013, 243, metadata of a module"})
+    @CsvSource({"REDIS0014, 28, an array", "VALKEY081, 23, a path hash", "REDIS0013, 243, module metadata"})
     void whatHasNoOlderFormIsRefusedUnlessItIsLeftOut(String magic, int code, String what) throws Exception {
         assumeFalse(Releases.knows(target, "XCFGSET"), "The target may know it");
         refused(magic, MadeSnapshots.key(code), settings -> settings, "key 'k'", what, "--exclude");
@@ -126,11 +126,11 @@ class NewTypesIT {
 
     @Test
     void aPackedFileIsCalledOne() {
-        refused("VCS\1\0\0\0\0\0", new byte[0], settings -> settings, "packed file of Valkey");
+        refused("VCS\1\0\0\0\0\0", new byte[0], settings -> settings, "compressed file of Valkey");
     }
 
     @ParameterizedTest
-    @CsvSource({"VALKEY081, 242, a command within the snapshot", "REDIS0017, 36, type byte 36"})
+    @CsvSource({"VALKEY081, 242, a command embedded in the snapshot", "REDIS0017, 36, type byte 36"})
     void aByteThatHidesItsLengthIsNamed(String magic, int code, String what) {
         refused(magic, new byte[] {(byte) code, 1, 'k', 0}, settings -> settings, what);
     }

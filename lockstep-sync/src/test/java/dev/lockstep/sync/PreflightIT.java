@@ -55,12 +55,12 @@ class PreflightIT {
             Preflight preflight = settings.preflight();
             assertThat(texts(preflight, Preflight.Weight.FAILS))
                     .containsExactly(
-                            "The source has keys in database 1, and the target cluster has database 0 only. Choose"
-                                    + " database 0 (--databases 0), map the others to it (--map-database), set cluster-databases there (Valkey 9), or copy to a"
-                                    + " target that is no cluster");
+                            "The source has keys in database 1, but the target cluster has database 0 only. Select"
+                                    + " database 0 (--databases 0), map the others to it (--map-database),"
+                                    + " set cluster-databases on the target (Valkey 9), or copy to a non-cluster target");
             assertThat(preflight.isClear()).isFalse();
             assertThat(texts(preflight, Preflight.Weight.WARNING))
-                    .anyMatch(text -> text.startsWith("The target has 1 keys: those that the source does not have"));
+                    .anyMatch(text -> text.startsWith("The target has 1 key: keys that do not exist in the source"));
             assertThat(settings.databases(Set.of(0)).preflight().isClear()).isTrue();
 
             target.primaries().get(1).command("CONFIG", "SET", "maxmemory", "100mb");
@@ -71,8 +71,8 @@ class PreflightIT {
             assertThat(found)
                     .hasSize(3)
                     .anyMatch(text -> text.contains("(maxmemory-policy allkeys-lru)"))
-                    .anyMatch(text -> text.contains("takes writes only with 1 replicas"))
-                    .anyMatch(text -> text.contains("The target has 1 keys (--existing fail)"));
+                    .anyMatch(text -> text.contains("rejects writes: min-replicas-to-write is 1"))
+                    .anyMatch(text -> text.contains("The target has 1 key (--existing fail)"));
 
             // The same stops a start, before anything is written.
             assertThatThrownBy(settings::start)
@@ -121,7 +121,7 @@ class PreflightIT {
                     .filteredOn(finding -> finding.weight() != Preflight.Weight.OK)
                     .map(Preflight.Finding::message)
                     .satisfiesExactly(
-                            seen -> assertThat(seen).contains("does not show how large a value may be"),
+                            seen -> assertThat(seen).contains("Cannot read the value size limit"),
                             seen -> assertThat(seen).startsWith("A cut-over would fail"));
             source.primary().command("ACL", "SETUSER", "copier", "+@read");
             target.primary().command("ACL", "SETUSER", "copier", "+config|get", "+command|info");
@@ -132,7 +132,7 @@ class PreflightIT {
                     if (word.startsWith("+") && !CONNECTS.contains(word)) {
                         server.command("ACL", "SETUSER", "copier", "-" + word.substring(1));
                         if (settings.preflight().findings().stream()
-                                .noneMatch(finding -> finding.message().contains("may not call"))) {
+                                .noneMatch(finding -> finding.message().contains("not allowed to run"))) {
                             unnoticed.add(word);
                         }
                         server.command("ACL", "SETUSER", "copier", word);
@@ -165,20 +165,20 @@ class PreflightIT {
             String to = target.uri().replace("redis://", "redis://some:secret@") + Copies.SLOW;
             assertThat(texts(settings(from, to).preflight(), Preflight.Weight.FAILS))
                     .hasSize(1)
-                    .anyMatch(text -> text.contains("of the target user 'some' may not call wait, restore"))
+                    .anyMatch(text -> text.matches("On target server \\S+, user 'some' is not allowed to run wait, restore.*"))
                     .noneMatch(text -> text.contains("secret"));
 
             assertThat(texts(settings(from, to).preflight(), Preflight.Weight.WARNING))
-                    .anyMatch(text -> text.startsWith("The source refuses PSYNC (") && text.contains("NOPERM"));
+                    .anyMatch(text -> text.startsWith("The source rejects PSYNC (") && text.contains("NOPERM"));
 
             source.primary().command("ACL", "SETUSER", "some", "-dump", "-memory");
             assertThat(texts(settings(from, to).preflight(), Preflight.Weight.FAILS))
-                    .anyMatch(text -> text.endsWith(
-                            "of the source user 'some' may not call dump. Grant it with ACL SETUSER: +dump"));
+                    .anyMatch(text -> text.startsWith("On source server ")
+                            && text.endsWith("user 'some' is not allowed to run dump. Grant with ACL SETUSER: +dump"));
 
             source.primary().command("ACL", "SETUSER", "some", "+psync");
             assertThat(texts(settings(from, to).preflight(), Preflight.Weight.WARNING))
-                    .anyMatch(text -> text.contains("user 'some' may not call dump, memory: a key that comes to differ")
+                    .anyMatch(text -> text.contains("user 'some' is not allowed to run dump, memory: a key that diverges")
                             && text.endsWith("SETUSER: +dump +memory"));
 
             // Without the right to ACL DRYRUN, a discarded transaction shows the missing rights.
@@ -188,9 +188,9 @@ class PreflightIT {
             Preflight blind = settings(from, to).preflight();
             assertThat(texts(blind, Preflight.Weight.FAILS))
                     .hasSize(1)
-                    .allMatch(text -> text.contains("of the target its user may not call wait, restore"));
-            assertThat(texts(blind, Preflight.Weight.OK)).anyMatch(text -> text.contains("The source offers PSYNC"));
-            assertThat(blind.findings()).noneMatch(finding -> finding.message().contains("may call replconf"));
+                    .allMatch(text -> text.matches("On target server \\S+, the user is not allowed to run wait, restore.*"));
+            assertThat(texts(blind, Preflight.Weight.OK)).anyMatch(text -> text.contains("The source supports PSYNC"));
+            assertThat(blind.findings()).noneMatch(finding -> finding.message().contains("is allowed to run replconf"));
             assertThat(target.primary().command("DBSIZE")).isEqualTo(0L);
         }
     }
@@ -205,15 +205,15 @@ class PreflightIT {
                 assertThat(texts(settings.preflight(), Preflight.Weight.FAILS))
                         .singleElement()
                         .asString()
-                        .startsWith("Another process copies to this target: process ")
+                        .startsWith("Another process is copying to this target: process ")
                         .endsWith("Stop that process first");
             }
             assertThat(texts(settings.preflight(), Preflight.Weight.OK))
-                    .contains("The target holds this copy already, and sync continues it");
+                    .contains("The target already contains this copy, so sync will resume it");
             assertThat(texts(settings.include("a*").preflight(), Preflight.Weight.FAILS))
                     .singleElement()
                     .asString()
-                    .contains("The target holds a copy of everything, and now that of databases=all include=a*");
+                    .contains("The target contains a copy of everything, but a copy of databases=all include=a*");
         }
     }
 }

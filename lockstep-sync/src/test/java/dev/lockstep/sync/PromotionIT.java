@@ -263,7 +263,7 @@ class PromotionIT {
             assertThat(run(Promotion.of(at(target))).refusals())
                     .singleElement()
                     .asString()
-                    .contains("is no standby");
+                    .contains("is not a standby");
         }
     }
 
@@ -426,7 +426,7 @@ class PromotionIT {
                 assertThat(run(Promotion.of(at(target))).refusals())
                         .singleElement()
                         .asString()
-                        .contains("The source is not lost", "refuses the credentials");
+                        .contains("The source is still at least partly reachable", "refuses the credentials");
             }
         }
     }

@@ -199,6 +199,6 @@ class RecordedLinkIT {
                 Copies.awaitInStep(sync, BOUND);
             }
         }
-        assertThat(warnings).anyMatch(text -> text.contains("beside its keys"));
+        assertThat(warnings).anyMatch(text -> text.contains("auxiliary data of module type"));
     }
 }

@@ -121,7 +121,7 @@ class SelectionIT {
                 assertThatThrownBy(() -> sync.await(Duration.ofMillis(50), progress -> {}))
                         .isInstanceOf(SyncException.class)
                         .hasMessageContaining("The copy stopped before offset ")
-                        .hasMessageContaining("RENAME makes the key 'in:count', which is copied");
+                        .hasMessageContaining("RENAME derives the selected key 'in:count'");
             }
         }
     }
@@ -175,9 +175,9 @@ class SelectionIT {
             }
             assertThatThrownBy(() -> some.include("in:*", "x*").start())
                     .isInstanceOf(SyncException.class)
-                    .hasMessageContaining("The target holds a copy of databases=all include=in:*, and now that of"
-                            + " databases=all include=in:*,x* was asked for");
-            assertThatThrownBy(() -> settings(source, target).start()).hasMessageContaining("now that of everything");
+                    .hasMessageContaining("The target contains a copy of databases=all include=in:*, but a copy of"
+                            + " databases=all include=in:*,x* was requested");
+            assertThatThrownBy(() -> settings(source, target).start()).hasMessageContaining("but a copy of everything");
             try (Sync sync = some.start()) {
                 assertThat(sync.awaitInStep(BOUND)).isTrue();
             }

@@ -365,7 +365,7 @@ class ShortCutOverIT {
             try (Sync sync = Copies.slow(source, target, spool).start()) {
                 assertThat(cutOver(sync, source, target, PAUSING, () -> {}).done())
                         .isTrue();
-                assertThat(reported.get(0)).startsWith("The target does not report its changes");
+                assertThat(reported.get(0)).startsWith("Cannot track key changes on the target");
                 Map<String, String> there = Contents.of(target, 1, 0);
                 assertThat(there).isEqualTo(Contents.of(source, 1, 0));
             }

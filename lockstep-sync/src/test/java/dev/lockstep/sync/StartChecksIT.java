@@ -179,8 +179,8 @@ class StartChecksIT {
             assertThat(Copies.fullCopies(source.primaries())).isEqualTo("sync_full:0");
 
             Copies.inStep(keyByKey.way(Way.PSYNC), BOUND).close();
-            assertThatThrownBy(keyByKey::start).hasMessageContaining("was begun by PSYNC");
-            assertThat(obstacles(keyByKey)).singleElement().asString().contains("was begun by PSYNC");
+            assertThatThrownBy(keyByKey::start).hasMessageContaining("was started with PSYNC");
+            assertThat(obstacles(keyByKey)).singleElement().asString().contains("was started with PSYNC");
         }
     }
 
@@ -226,7 +226,7 @@ class StartChecksIT {
             Copies.fill(source, "key:", 10, 1);
             SyncSettings plain = between(source.uri(), target.uri()).way(Way.KEY_BY_KEY);
             SyncSettings cutOver = plain.endsByCutOver(true);
-            assertThat(cutOver.preflight().toString()).contains("can pause writes", "can read the target");
+            assertThat(cutOver.preflight().toString()).contains("supports pausing writes", "can read the target");
             assertThat(String.valueOf(source.primary().command("INFO", "commandstats")))
                     .as("each CLIENT PAUSE has failed, so none has paused a client")
                     .containsPattern("cmdstat_client.pause:calls=(\\d+),.*failed_calls=\\1\\b");
@@ -246,8 +246,8 @@ class StartChecksIT {
 
             target.primary().command("ACL", "SETUSER", "default", "-type", "-client|tracking");
             Preflight found = cutOver.writesStopped(true).preflight();
-            assertThat(found.obstacles()).singleElement().asString().contains("the comparison may not call type");
-            assertThat(found.toString()).contains("does not report its changes");
+            assertThat(found.obstacles()).singleElement().asString().contains("The comparison is not allowed to run type");
+            assertThat(found.toString()).contains("Cannot track key changes");
         }
     }
 
@@ -270,15 +270,15 @@ class StartChecksIT {
             assertThat(obstacles(between(source.uri(), noRestore.uri()).way(Way.KEY_BY_KEY)))
                     .singleElement()
                     .asString()
-                    .contains("refuses RESTORE");
+                    .contains("rejects RESTORE");
 
             SyncSettings toHidden = between(source.uri(), hiding.uri());
             assertThat(obstacles(toHidden)).singleElement().asString().contains("CROSSSLOT", "--way key-by-key");
-            assertThatThrownBy(toHidden::start).hasMessageContaining("looks like one server");
+            assertThatThrownBy(toHidden::start).hasMessageContaining("a proxy in front of a cluster");
 
             assertThatThrownBy(Sync.from(Deployment.parse(source.uri()))
                             .to(Deployment.parse(twemproxy.uri() + "?timeout=1s"))::preflight)
-                    .hasMessageContaining("as a proxy such as twemproxy")
+                    .hasMessageContaining("a proxy such as twemproxy")
                     .hasMessageNotContaining("TLS");
 
             cluster.primary().command("CLUSTER", "DELSLOTS", "9000");

@@ -88,7 +88,7 @@ class SmallHeapIT {
                     "--to=" + target.uri() + "?connectTimeout=5000ms",
                     "--existing=keep")) {
                 assertThat(load.end()).as(load.err()).isZero();
-                assertThat(load.err()).contains("more keys than this heap can track", "'k:1'");
+                assertThat(load.err()).contains("too small to track all keys in the files", "'k:1'");
             }
             assertThat(server.command("DBSIZE")).isEqualTo(220_000L);
             assertThat(server.command("GET", "k:1")).isEqualTo("own");

@@ -241,8 +241,8 @@ class SyncCommandIT {
                 Run.of("sync", "--from", source.uri() + SLOW, "--to", source.uri() + SLOW, "--spool", temp + "/itself");
         assertThat(run.code()).isEqualTo(1);
         assertThat(run.err())
-                .startsWith("lockstep: The server 127.0.0.1:" + source.primary().port()
-                        + " of the target belongs to the source too")
+                .startsWith("lockstep: Target server 127.0.0.1:" + source.primary().port()
+                        + " is also part of the source")
                 .doesNotContain("s3cret", "\tat ");
     }
 
@@ -257,7 +257,7 @@ class SyncCommandIT {
             assertThat(run.code()).isEqualTo(1);
             assertThat(run.err())
                     .contains(
-                            "lockstep: The source has keys in database 1, and the target cluster has database 0 only. Choose database 0")
+                            "lockstep: The source has keys in database 1, but the target cluster has database 0 only. Select database 0")
                     .doesNotContain("\tat ");
         }
     }
@@ -273,7 +273,7 @@ class SyncCommandIT {
             assertThat(clear.code()).as(clear.err()).isZero();
             assertThat(clear.out())
                     .startsWith("ok       The source is one primary, redis ")
-                    .contains("\nwarning  The target has 1 keys: those that the source does not have will be removed.")
+                    .contains("\nwarning  The target has 1 key: keys that do not exist in the source will be removed.")
                     .endsWith("Nothing stands in the way. Nothing was changed.\n");
             Run full = Run.of(with(words, "--existing", "fail", "--json"));
             assertThat(full.code()).isEqualTo(1);

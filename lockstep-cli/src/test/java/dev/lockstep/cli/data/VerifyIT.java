@@ -92,7 +92,7 @@ class VerifyIT {
         assertThat(run.out())
                 .startsWith("DIFFERENT: 3 keys compared, 3 differ\n\n  KEY  WHAT DIFFERS\n")
                 .contains("  b    missing in the target\n", "  d    only in the target\n")
-                .contains("  c    value: length 1 against 2\n");
+                .contains("  c    value: length 1, in the target 2\n");
 
         Run some = verify("--exclude", "[bd]", "--match", "*");
         assertThat(some.code()).isEqualTo(3);
@@ -171,7 +171,7 @@ class VerifyIT {
             assertThat(run.code()).as(run.out() + run.err()).isEqualTo(1);
             assertThat(run.out())
                     .startsWith("UNSETTLED: 3 keys compared, 0 differ, 1 would not settle")
-                    .contains("  a    kept changing; differed last in its value");
+                    .contains("  a    kept changing; last difference: value");
         } finally {
             stop.countDown();
             writer.join();

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.verify;
 
+import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.sync.internal.server.RoundTripTime;
 import java.time.Duration;
 
@@ -74,8 +75,9 @@ final class ConvergencePolicy {
      * @param overflowed whether more keys were waiting than fit into memory
      */
     String failureMessage(ComparisonRound last, Duration took, boolean overflowed) {
-        String summary = "Keys change faster than they can be compared: the last " + last.keyCount() + " took "
-                + took.toMillis() + " ms" + (overflowed ? ", and more were waiting than fit into memory" : "")
+        String summary = "Keys change faster than they can be compared: the last round of "
+                + CountText.of(last.keyCount(), "key") + " took " + took.toMillis() + " ms"
+                + (overflowed ? ", and the queue of changed keys did not fit into memory" : "")
                 + "; expected at most " + maxRound.toMillis() + " ms. ";
         String advice;
         if (overflowed) {
@@ -91,16 +93,15 @@ final class ConvergencePolicy {
 
     /** The warning that replaces {@link #failureMessage} if the user stops the writes manually. */
     static String warning(ComparisonRound last, Duration took) {
-        return "Comparing the last " + last.keyCount() + " changed keys took " + took.toMillis() + " ms. "
-                + describeLargeKeys(last) + "Expect to wait about as long after the writes have stopped.";
+        return "Comparing the last " + CountText.of(last.keyCount(), "changed key") + " took " + took.toMillis()
+                + " ms. " + describeLargeKeys(last) + "Expect to wait about as long after the writes have stopped.";
     }
 
     private static String describeLargeKeys(ComparisonRound round) {
         return round.describeLargest().isEmpty()
                 ? ""
                 : (round.isMostlyLargeKeys() ? "Most" : "Some")
-                        + " of the time went to large keys, which are read whole after each change: "
-                        + round.describeLargest()
-                        + ". ";
+                        + " of the time was spent on large keys, which are read in full after each change: "
+                        + round.describeLargest() + ". ";
     }
 }

@@ -120,17 +120,17 @@ final class DifferenceExplainer {
             String type, Both<Long> lengths, ElementSample.Comparison comparison, boolean isTruncated) {
         String length = lengths.source().equals(lengths.target())
                 ? "length " + lengths.source()
-                : "length " + lengths.source() + " against " + lengths.target();
+                : "length " + lengths.source() + ", in the target " + lengths.target();
         return switch (type) {
-            case "string" -> length + (lengths.source().equals(lengths.target()) ? ", other bytes" : "");
+            case "string" -> length + (lengths.source().equals(lengths.target()) ? ", different content" : "");
             case "list" ->
                 length
                         + (comparison.firstPosition() == Long.MAX_VALUE
                                 ? ""
-                                : ", the first that differs is element " + comparison.firstPosition());
+                                : ", first difference at element " + comparison.firstPosition());
             case "set", "hash", "zset", "stream" ->
                 describeCounts(ELEMENT_NOUN_BY_TYPE.getOrDefault(type, "element"), comparison, isTruncated);
-            default -> "the serialised forms of type " + type + " differ, which may mean nothing";
+            default -> "the DUMP payloads of type " + type + " differ, but the values may still be equal";
         };
     }
 
@@ -140,7 +140,7 @@ final class DifferenceExplainer {
         appendCount(text, comparison.missing(), noun, "is missing in the target", "are missing in the target");
         appendCount(text, comparison.extra(), noun, "is only in the target", "are only in the target");
         if (text.length() == 0) {
-            return "they differed, and do so no more";
+            return "differed earlier, but equal now";
         }
         return (isTruncated ? "at least " : "") + text;
     }
@@ -165,7 +165,7 @@ final class DifferenceExplainer {
                 differing.add(field);
             }
         }
-        return differing.length() == 0 ? "it differed, and does so no more" : "another " + differing;
+        return differing.length() == 0 ? "differed earlier, but equal now" : "different " + differing;
     }
 
     /**

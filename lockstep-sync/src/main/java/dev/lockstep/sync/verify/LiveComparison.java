@@ -123,7 +123,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
     @Override
     public void onAllKeysChanged() {
         dirtyKeys.markTrackingLost(
-                "the source flushed or swapped a database, or ran a command whose keys are not known");
+                "the source flushed or swapped a database, or ran a command with unknown keys");
     }
 
     @Override
@@ -184,7 +184,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
 
     private void markDirtyOrAbortScan(int database, List<byte[]> keys) {
         if (dirtyKeys.trackingLostReason() != null) {
-            throw new SyncException("The rest of the scan would be in vain");
+            throw new SyncException("Scan aborted because change tracking was lost");
         }
         keys.forEach(key -> markDirty(database, key));
     }
@@ -279,8 +279,8 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
         String lostReason =
                 dirtyKeys.hasOverflowed() ? "more keys changed than fit into memory" : dirtyKeys.trackingLostReason();
         if (lostReason != null) {
-            throw new SyncException("The comparison no longer knows which keys have changed: " + lostReason
-                    + ". The source takes writes again, and the copy is unchanged; start the cut-over again");
+            throw new SyncException("The comparison lost track of which keys have changed: " + lostReason
+                    + ". The source accepts writes again, and the copy is unchanged; start the cut-over again");
         }
         lastResult = run.result(BackgroundTasks.join(functions));
         return lastResult.verdict() == VerifyResult.Verdict.EQUAL;
@@ -288,7 +288,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
 
     @Override
     public void report() {
-        results.accept(Objects.requireNonNull(lastResult, "The rest was not compared yet"));
+        results.accept(Objects.requireNonNull(lastResult, "The remaining keys have not been compared yet"));
     }
 
     /** Runs one round: reads the keys on both sides, and marks the differing keys as dirty again. */

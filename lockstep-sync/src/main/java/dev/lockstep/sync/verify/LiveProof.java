@@ -69,12 +69,12 @@ record LiveProof(VerifySettings settings, Consumer<VerifyResult> results) implem
             return comparison;
         } catch (OperatorNeededException e) {
             progressLines.accept(
-                    "The target does not report its changes, so every key is compared after the writes have ended: "
-                            + e.getMessage());
+                    "Cannot track key changes on the target, so every key is compared after the writes"
+                            + " have stopped: " + e.getMessage());
             return null;
         } catch (RetryLaterException e) {
             throw new SyncException(
-                    "The target could not be asked for its changes: " + e.getMessage()
+                    "Cannot enable change tracking on the target: " + e.getMessage()
                             + ". No write was paused, and the copy is unchanged; start the cut-over again",
                     e);
         } finally {

@@ -37,7 +37,7 @@ final class ProgressLines implements VerifyListener {
                         + formatCount(total) + " checked" + where);
             case SETTLE -> {
                 if (progress.open() > 0) {
-                    printIfDue("Reading the keys that differ again: " + formatCount(progress.open()) + " left" + where);
+                    printIfDue("Rechecking the keys that differ: " + formatCount(progress.open()) + " left" + where);
                 }
             }
         }
@@ -53,7 +53,7 @@ final class ProgressLines implements VerifyListener {
     void onLateExpiries(int keys) {
         if (keys > 0) {
             printIfDue(
-                    "Copying the keys again that expire slightly later in the target: " + formatCount(keys) + " left");
+                    "Recopying the keys that expire slightly later in the target: " + formatCount(keys) + " left");
         }
     }
 

@@ -133,7 +133,7 @@ final class QuickReader implements AutoCloseable {
     public void close() {
         servers.forEach((address, server) -> {
             if (!server.connection.isOpen()) {
-                side.suspect(address, "it could not be read");
+                side.suspect(address, "the key could not be read");
             }
         });
         side.onReadFinished();

@@ -107,7 +107,7 @@ final class ReadConnection implements AutoCloseable {
         } catch (ExecutionException e) {
             throw new RedisException(Causes.rootMessage(e), e);
         } catch (TimeoutException e) {
-            throw new RedisException("no connection to " + address + ": " + Causes.rootMessage(e), e);
+            throw new RedisException("cannot connect to " + address + ": " + Causes.rootMessage(e), e);
         } finally {
             opening.cancel(false); // the opener closes a link that comes too late
         }
@@ -118,7 +118,7 @@ final class ReadConnection implements AutoCloseable {
         execute(List.of(select));
         if (select.refusal() != null) {
             close();
-            throw new RedisException("no connection to " + address + ": " + select.refusal());
+            throw new RedisException("cannot connect to " + address + ": " + select.refusal());
         }
     }
 
@@ -151,10 +151,11 @@ final class ReadConnection implements AutoCloseable {
         for (ReadCommand command : List.of(server, commands)) {
             if (command.refusal() != null) {
                 close();
-                String reason = address + " refuses " + command.commandName() + ": " + command.refusal();
+                String reason = address + " rejected " + command.commandName() + ": " + command.refusal();
                 throw ErrorCode.of(command.refusal())
                                 == ErrorCode.NOPERM // waiting does not help, and writes may be paused
-                        ? new SyncException(reason + ". Grant what the user reader has in docs/permissions.md")
+                        ? new SyncException(reason
+                                + ". Grant the permissions listed for the user 'reader' in docs/permissions.md")
                         : new RedisException(reason);
             }
         }
@@ -253,7 +254,7 @@ final class ReadConnection implements AutoCloseable {
                 while (in.isReadable() || reply.hasInput()) {
                     PendingBatch first = unanswered.peek();
                     if (first == null) {
-                        throw new IllegalStateException("it sent a reply without a request");
+                        throw new IllegalStateException("the server sent a reply without a request");
                     }
                     if (!first.read(in, reply)) {
                         return;
@@ -296,7 +297,7 @@ final class ReadConnection implements AutoCloseable {
                 }
                 String refusal = command.refusal();
                 if (refusal != null && ErrorCode.of(refusal) == ErrorCode.NOAUTH) {
-                    throw new IllegalStateException("its login has expired");
+                    throw new IllegalStateException("the credentials have expired");
                 }
             }
             long nowNanos = nanoClock.getAsLong();
@@ -326,7 +327,7 @@ final class ReadConnection implements AutoCloseable {
             while (!done.await(remainingNanos(), TimeUnit.NANOSECONDS)) {
                 if (remainingNanos() <= 0) {
                     close();
-                    throw new RedisException(address + " did not answer within " + replyTimeout.toMillis() + " ms");
+                    throw new RedisException(address + " did not respond within " + replyTimeout.toMillis() + " ms");
                 }
             }
             if (closeReason != null) {

@@ -33,8 +33,8 @@ final class Retries {
     void backOffOrThrow(String failure) throws InterruptedException {
         if (side.nanoClock().getAsLong() - lastSuccessNanos
                 > side.retryTimeout().toNanos()) {
-            throw new SyncException("The " + side + " cannot be read: " + failure + ". It was tried for "
-                    + side.retryTimeout().toSeconds() + " s; when its servers answer again, run this again");
+            throw new SyncException("The " + side + " cannot be read: " + failure + ". Gave up after "
+                    + side.retryTimeout().toSeconds() + " s; run this command again when its servers are reachable");
         }
         if (++failures % ATTEMPTS_PER_PAUSE == 0) {
             Thread.sleep(PAUSE_MILLIS);

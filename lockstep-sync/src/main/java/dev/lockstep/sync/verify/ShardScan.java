@@ -62,10 +62,10 @@ final class ShardScan {
                 }
                 String advice = advice(refusal);
                 if (advice != null) {
-                    throw new SyncException("The " + side + " cannot be read: " + node.address() + " answers SCAN with "
-                            + refusal + "; " + advice);
+                    throw new SyncException("The " + side + " cannot be read: " + node.address()
+                            + " rejected SCAN with " + refusal + "; " + advice);
                 }
-                retries.backOffOrThrow(node.address() + " answers SCAN with " + refusal);
+                retries.backOffOrThrow(node.address() + " rejected SCAN with " + refusal);
             } catch (RedisException e) {
                 retries.backOffOrThrow(String.valueOf(e.getMessage()));
             }
@@ -77,7 +77,7 @@ final class ShardScan {
     static @Nullable String advice(String refusal) {
         return switch (ErrorCode.of(refusal)) {
             case NOPERM -> "grant the user +scan";
-            case NOAUTH -> "give the password in its URI";
+            case NOAUTH -> "add the password to the URI";
             default -> null;
         };
     }

@@ -143,7 +143,7 @@ final class SideInspector {
             } else if (!expected.containsKey(name)) {
                 differences.add(library + ": only in " + where);
             } else if (!actual.get(name).equals(expected.get(name))) {
-                differences.add(library + ": other code in " + where);
+                differences.add(library + ": different code in " + where);
             }
         }
     }
@@ -178,9 +178,8 @@ final class SideInspector {
                 for (PendingQuery query : queries) {
                     query.sent().await();
                     if (query.command().refusal() != null) {
-                        throw new SyncException("The " + side + " cannot be read: "
-                                + query.node().address() + " answers " + String.join(" ", args) + " with "
-                                + query.command().refusal());
+                        throw new SyncException("The " + side + " cannot be read: " + query.node().address()
+                                + " rejected " + String.join(" ", args) + " with " + query.command().refusal());
                     }
                 }
                 return answers;

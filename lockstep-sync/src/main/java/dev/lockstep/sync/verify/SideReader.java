@@ -261,7 +261,7 @@ final class SideReader {
             RedisException lost = pipeline == null ? unreachable : pipeline.failure();
             if (lost != null) {
                 // Makes the topology watcher check the server again.
-                side.suspect(address, "it could not be read");
+                side.suspect(address, "the key could not be read");
                 keys.forEach(pending -> pending.restart(null));
                 return lost.getMessage();
             }
@@ -300,7 +300,7 @@ final class SideReader {
         }
         Redirect redirect = Redirect.of(refusal, address);
         if (redirect != null) {
-            side.suspect(address, "it redirects to another server");
+            side.suspect(address, "the server redirects to another node");
             pending.restart(redirect);
             return refusal;
         }
@@ -310,14 +310,14 @@ final class SideReader {
             return null;
         }
         if (ErrorCode.of(refusal).isTransientForReads()) {
-            side.suspect(address, "it answers " + refusal);
+            side.suspect(address, "the server returned " + refusal);
             pending.restart(null);
-            return address + " answers " + refusal;
+            return address + " returned " + refusal;
         }
         String advice = ErrorCode.of(refusal) == ErrorCode.NOPERM
                 ? "; grant the user +" + commandName + " and the permission to read all keys (~*)"
                 : "";
-        throw new SyncException("The " + side + " cannot be read: " + address + " answers " + commandName + " with "
+        throw new SyncException("The " + side + " cannot be read: " + address + " rejected " + commandName + " with "
                 + refusal + advice);
     }
 

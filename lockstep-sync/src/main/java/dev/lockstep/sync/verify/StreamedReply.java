@@ -25,7 +25,7 @@ final class StreamedReply {
 
         /** An integer, with depth and index as for a text. */
         default void number(long number, int depth, int index) {
-            throw new IllegalStateException("A server told a number where none was expected");
+            throw new IllegalStateException("Unexpected integer reply from the server");
         }
 
         /** Called when a nested array is complete, with the depth and index that it has as an element of its parent. */
@@ -190,7 +190,7 @@ final class StreamedReply {
 
     private static void require(boolean wellFormed) {
         if (!wellFormed) {
-            throw new IllegalStateException("it sent something other than a reply in RESP2");
+            throw new IllegalStateException("the server sent a reply that is not valid RESP2");
         }
     }
 

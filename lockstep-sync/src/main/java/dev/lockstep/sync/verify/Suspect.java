@@ -59,7 +59,7 @@ final class Suspect {
 
     /** The states at the last reading. */
     Both<KeyState> states() {
-        return Objects.requireNonNull(states, "It was not looked at yet");
+        return Objects.requireNonNull(states, "The key has not been rechecked yet");
     }
 
     /**

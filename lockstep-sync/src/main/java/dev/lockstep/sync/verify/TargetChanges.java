@@ -96,14 +96,14 @@ final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
         try {
             fences.get(target.retryTimeout().toNanos(), TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException e) {
-            dirtyKeys.markTrackingLost("a primary of the target did not answer");
+            dirtyKeys.markTrackingLost("a primary of the target did not respond");
         }
         if (!untrackedShards.isEmpty()
                 && !Collections.disjoint(untrackedShards, new SideInspector(target).shardsWith(slots))) {
             dirtyKeys.markTrackingLost("slots of the target have moved");
         }
         if (!target.primaries().equals(primaries)) {
-            dirtyKeys.markTrackingLost("the target has other primaries now");
+            dirtyKeys.markTrackingLost("the target's primaries have changed");
         }
     }
 
@@ -119,7 +119,7 @@ final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
 
     @Override
     public void onDisconnected(String reason) {
-        dirtyKeys.markTrackingLost("the connection that reports the target's changes broke (" + reason + ")");
+        dirtyKeys.markTrackingLost("the change tracking connection to the target was lost (" + reason + ")");
     }
 
     @Override

@@ -76,11 +76,11 @@ public final class Verify {
      */
     public Verify databases(Set<Integer> numbers) {
         if (numbers.stream().anyMatch(number -> number < 0)) {
-            throw new IllegalArgumentException("The number of a database is 0 or more; got " + numbers);
+            throw new IllegalArgumentException("Database numbers must not be negative, but got " + numbers);
         }
         if (!numbers.isEmpty() && (source.database() != 0 || target.database() != 0)) {
-            throw new IllegalArgumentException("Databases are given, and by the URIs as well (" + source.database()
-                    + " and " + target.database() + "); give them in one place");
+            throw new IllegalArgumentException("Databases are specified both explicitly and in the URIs ("
+                    + source.database() + " and " + target.database() + "); specify them in only one place");
         }
         databases = Set.copyOf(numbers);
         return this;
@@ -137,8 +137,9 @@ public final class Verify {
 
     private Verify withMapping(KeyMapping other) {
         if (!settings().databasesOfUris().isEmpty()) {
-            throw new IllegalArgumentException("Keys are mapped, and the URIs name databases (" + source.database()
-                    + " and " + target.database() + "); leave these out, and use --databases and --map-database");
+            throw new IllegalArgumentException("Keys cannot be mapped when the URIs specify databases ("
+                    + source.database() + " and " + target.database()
+                    + "); remove these from the URIs, and use --databases and --map-database");
         }
         mapping = other;
         return this;
@@ -162,7 +163,8 @@ public final class Verify {
      */
     public Verify rate(long keysPerSecond) {
         if (keysPerSecond < 0) {
-            throw new IllegalArgumentException("The rate is in keys per second, 0 for no limit; got " + keysPerSecond);
+            throw new IllegalArgumentException("The rate must be a positive number of keys per second, or 0 for no limit, but was "
+                    + keysPerSecond);
         }
         maxKeysPerSecond = keysPerSecond;
         return this;
@@ -175,7 +177,7 @@ public final class Verify {
      */
     public Verify named(int maxKeys) {
         if (maxKeys < 0) {
-            throw new IllegalArgumentException("The number of keys to name is 0 or more; got " + maxKeys);
+            throw new IllegalArgumentException("The number of keys to report must not be negative, but was " + maxKeys);
         }
         maxReportedKeys = maxKeys;
         return this;
@@ -189,7 +191,8 @@ public final class Verify {
      */
     public Verify patience(Duration patience) {
         if (patience.isNegative() || patience.isZero()) {
-            throw new IllegalArgumentException("The patience must be more than zero; got " + patience);
+            throw new IllegalArgumentException("The patience (how long a key may keep changing) must be positive, but was "
+                    + patience);
         }
         this.patience = patience;
         return this;
@@ -226,11 +229,12 @@ public final class Verify {
     public Proof liveProof(Consumer<VerifyResult> results) {
         if (SlotRange.toSet(slots).cardinality() < KeySlot.COUNT) {
             throw new IllegalArgumentException(
-                    "A share of the slots is no proof for a cut-over; leave the member or the slots out");
+                    "A cut-over must verify all slots; do not restrict the comparison to one member or a"
+                            + " range of slots");
         }
         if (!settings().databasesOfUris().isEmpty()) {
-            throw new IllegalArgumentException("A URI names a database (" + source.database() + " and "
-                    + target.database() + "), which a copy does not allow; leave it out");
+            throw new IllegalArgumentException("A copy does not allow a database number in the URIs (got "
+                    + source.database() + " and " + target.database() + "); remove it");
         }
         return new LiveProof(settings(), results);
     }

@@ -305,7 +305,7 @@ final class VerifyRun implements AutoCloseable {
         boolean sameDatabases = uriDatabases.stream().allMatch(pair -> pair.source() == pair.target());
         if (sameDatabases && !Collections.disjoint(atSource.runIds(), atTarget.runIds())) {
             throw new SyncException("The " + source + " and the " + target
-                    + " have a server in common; expected two deployments. Check both URIs");
+                    + " have a server in common; expected two separate deployments. Check both URIs");
         }
     }
 
@@ -438,8 +438,8 @@ final class VerifyRun implements AutoCloseable {
     private void warnOfMissedSlots(Side side, BitSet overlooked) {
         if (!overlooked.isEmpty()) {
             coverageWarnings.add("slots of the " + side.name()
-                    + " were changing their owners to the end, so keys in them may have been" + " overlooked: "
-                    + KeyScan.formatSlots(overlooked));
+                    + " were still being migrated when the comparison ended, so keys in them may have been"
+                    + " missed: " + KeyScan.formatSlots(overlooked));
         }
     }
 
@@ -462,22 +462,21 @@ final class VerifyRun implements AutoCloseable {
             return List.of(new Finding(
                     Kind.VALUE,
                     "type " + source.type()
-                            + " is compared by its serialised form, which differs; the values may still be"
-                            + " equal"));
+                            + " is compared by its DUMP payload, which differs; the values may still be equal"));
         }
         if (suspect.kinds().isEmpty()) {
             return List.of(
-                    new Finding(Kind.VALUE, "it could not be read as a whole: it kept changing, or is too large"));
+                    new Finding(Kind.VALUE, "the key could not be read completely: it kept changing, or is too large"));
         }
         return suspect.kinds().stream()
                 .map(kind -> new Finding(
                         kind,
                         "kept changing; "
                                 + switch (kind) {
-                                    case MISSING -> "last it was missing in the target";
-                                    case EXTRA -> "last it was only in the target";
+                                    case MISSING -> "missing in the target at the last check";
+                                    case EXTRA -> "only in the target at the last check";
                                     default ->
-                                        "differed last in its "
+                                        "last difference: "
                                                 + kind.name()
                                                         .toLowerCase(Locale.ROOT)
                                                         .replace('_', ' ');

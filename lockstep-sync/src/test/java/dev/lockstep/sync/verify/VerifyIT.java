@@ -80,7 +80,7 @@ class VerifyIT {
         assertThatThrownBy(() -> Verify.between(Deployment.parse(one.uri()), Deployment.parse(name))
                         .run())
                 .isInstanceOf(SyncException.class)
-                .hasMessageContaining("have a server in common; expected two deployments");
+                .hasMessageContaining("have a server in common; expected two separate deployments");
     }
 
     @Test
@@ -137,26 +137,26 @@ class VerifyIT {
                 of("string:text", Kind.MISSING, "missing in the target", "DEL string:text"),
                 of("extra", Kind.EXTRA, "only in the target", "SET extra 1"),
                 of("set:texts", Kind.TYPE, "type set, in the target list", "DEL set:texts", "RPUSH set:texts a b c"),
-                of("string:text", Kind.VALUE, "value: length 5, other bytes", "SETRANGE string:text 4 O"),
-                of("string:text", Kind.VALUE, "value: length 5 against 6", "APPEND string:text !"),
-                of("empty", Kind.VALUE, "value: length 0 against 1", "APPEND empty !"),
-                of("string:large", Kind.VALUE, "value: length 700003, other bytes", "SETRANGE string:large 699999 x"),
-                of("string:zeros", Kind.VALUE, "value: length 40003, other bytes", "SETRANGE string:zeros 20000 x"),
-                of("hll", Kind.VALUE, "value: length 36 against 38", "PFADD hll another"),
+                of("string:text", Kind.VALUE, "value: length 5, different content", "SETRANGE string:text 4 O"),
+                of("string:text", Kind.VALUE, "value: length 5, in the target 6", "APPEND string:text !"),
+                of("empty", Kind.VALUE, "value: length 0, in the target 1", "APPEND empty !"),
+                of("string:large", Kind.VALUE, "value: length 700003, different content", "SETRANGE string:large 699999 x"),
+                of("string:zeros", Kind.VALUE, "value: length 40003, different content", "SETRANGE string:zeros 20000 x"),
+                of("hll", Kind.VALUE, "value: length 36, in the target 38", "PFADD hll another"),
                 of(
                         "list:small",
                         Kind.VALUE,
-                        "value: length 6, the first that differs is element 3",
+                        "value: length 6, first difference at element 3",
                         "LSET list:small 3 x"),
                 of(
                         "list:small",
                         Kind.VALUE,
-                        "value: length 6 against 7, the first that differs is element 0",
+                        "value: length 6, in the target 7, first difference at element 0",
                         "LPUSH list:small x"),
                 of(
                         "list:large",
                         Kind.VALUE,
-                        "value: length 3000, the first that differs is element 2990",
+                        "value: length 3000, first difference at element 2990",
                         "LSET list:large 2990 x"),
                 of(
                         "set:texts",
@@ -191,16 +191,16 @@ class VerifyIT {
                         "expires never, in the target 2100-01-01T00:00:00Z",
                         "PEXPIREAT list:small " + DataSet.FAR),
                 of("stream:plain", Kind.VALUE, "value: 1 entry is missing in the target", "XDEL stream:plain 1-1"),
-                of("stream:plain", Kind.STREAM, "stream: another last-generated-id", "XSETID stream:plain 9-9"),
+                of("stream:plain", Kind.STREAM, "stream: different last-generated-id", "XSETID stream:plain 9-9"),
                 of(
                         "stream:plain",
                         Kind.STREAM,
-                        "stream: another entries-added",
+                        "stream: different entries-added",
                         "XSETID stream:plain 2-0 ENTRIESADDED 7 MAXDELETEDID 1-2"),
                 of(
                         "stream:plain",
                         Kind.STREAM,
-                        "stream: another max-deleted-entry-id",
+                        "stream: different max-deleted-entry-id",
                         "XSETID stream:plain 2-0 ENTRIESADDED 3 MAXDELETEDID 1-3"),
                 of(
                         "stream:groups",

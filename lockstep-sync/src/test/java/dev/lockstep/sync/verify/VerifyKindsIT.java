@@ -140,7 +140,7 @@ class VerifyKindsIT {
             there.run("SET other 2");
             try {
                 assertThat(reported(between(single, group).run()))
-                        .containsExactly("3 other: value: length 1, other bytes");
+                        .containsExactly("3 other: value: length 1, different content");
                 assertThat(reported(between(single, cluster).run()))
                         .containsExactly("3 other: missing in the target", "3 same: missing in the target");
                 assertThat(reported(between(cluster, single).run()))
@@ -173,7 +173,7 @@ class VerifyKindsIT {
             assertEqual(between(single, group).run());
             group.primary().command("FUNCTION", "LOAD", "REPLACE", LIBRARY.replace("1 end", "2 end"));
             VerifyResult other = between(single, group).run();
-            assertThat(other.functions()).containsExactly("library lib: other code in the target");
+            assertThat(other.functions()).containsExactly("library lib: different code in the target");
             assertThat(other.verdict()).isEqualTo(Verdict.DIFFERENT);
         } finally {
             single.primary().command("FUNCTION", "FLUSH");

@@ -63,7 +63,7 @@ class VerifyLargeIT {
                     .startsWith("DIFFERENT 3 ")
                     .contains(
                             "value: 1 field differs",
-                            "value: length " + HUGE + ", other bytes",
+                            "value: length " + HUGE + ", different content",
                             "key=key:1, findings=[Finding[kind=MISSING");
         }
     }

@@ -126,7 +126,7 @@ class VerifyLiveIT {
                                 + difference.findings().get(0).text())
                         .containsExactlyInAnyOrderElementsOf(List.of(
                                 "lost: missing in the target",
-                                "changed: value: length 1, other bytes",
+                                "changed: value: length 1, different content",
                                 "set: value: 1 member is missing in the target",
                                 "made-up: only in the target"));
             }

@@ -159,6 +159,6 @@ class VerifyMembersIT {
     @Test
     void aShareIsNoProofForAWholeCopy() {
         assertThatThrownBy(() -> verify().member(new Member(0, 2)).liveProof(result -> {}))
-                .hasMessageContaining("no proof for a cut-over");
+                .hasMessageContaining("A cut-over must verify all slots");
     }
 }

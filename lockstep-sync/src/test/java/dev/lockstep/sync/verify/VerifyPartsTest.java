@@ -26,7 +26,7 @@ class VerifyPartsTest {
     void onlyAMissingPermissionIsAdvisedToBeGranted() {
         assertThat(ShardScan.advice("NOPERM this user has no permissions to run the 'scan' command"))
                 .isEqualTo("grant the user +scan");
-        assertThat(ShardScan.advice("NOAUTH Authentication required.")).isEqualTo("give the password in its URI");
+        assertThat(ShardScan.advice("NOAUTH Authentication required.")).isEqualTo("add the password to the URI");
         assertThat(ShardScan.advice("LOADING Redis is loading the dataset in memory"))
                 .isNull();
     }
@@ -38,7 +38,7 @@ class VerifyPartsTest {
         assertThat(SideInspector.differences(source, Map.of("t", Map.of("lib", "LUA\nX", "new", "LUA\n3"))))
                 .isEqualTo(List.of(
                         "library gone: missing in the target",
-                        "library lib: other code in the target",
+                        "library lib: different code in the target",
                         "library new: only in the target"));
     }
 

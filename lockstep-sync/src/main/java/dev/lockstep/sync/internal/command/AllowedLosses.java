@@ -46,9 +46,9 @@ public final class AllowedLosses {
             case MEMBER_EXPIRY -> "a set";
             case RELEASED_ENTRIES, DUPLICATE_IDS -> "a stream";
         };
-        return command.commandName() + " writes the " + key + ", " + type + ", and the target cannot hold "
-                + loss.description() + ". Start again with --lose " + loss.optionValue()
-                + ", or with --exclude and a pattern for the key";
+        return command.commandName() + " writes the " + key + ", " + type + ", but the target does not support "
+                + loss.description() + ". Restart with --lose " + loss.optionValue()
+                + ", or with an --exclude pattern that matches the key";
     }
 
     /**

@@ -262,7 +262,7 @@ public final class CanonicalForm {
 
     private static RespCommand xadd(RespCommand args) {
         if (args.text(StreamCommandOptions.indexOfEntryId(args)).endsWith("*")) {
-            throw new IllegalArgumentException("the source has not put in the id of the entry");
+            throw new IllegalArgumentException("the source did not replicate an explicit stream entry ID");
         }
         return withoutLimit(args);
     }
@@ -292,6 +292,6 @@ public final class CanonicalForm {
     }
 
     static IndexOutOfBoundsException unknownOption(int index) {
-        return new IndexOutOfBoundsException("word " + index + " is not an option of this command that is known");
+        return new IndexOutOfBoundsException("unknown option at argument " + index);
     }
 }

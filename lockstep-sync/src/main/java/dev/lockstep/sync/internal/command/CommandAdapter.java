@@ -185,13 +185,13 @@ public final class CommandAdapter {
             return target.supports(command)
                     ? null
                     : CommandEffect.Refused.untilRestart(command.commandName() + " writes the " + key() + ", " + type
-                            + ", and the target does not have that type. Start again with --exclude and a pattern"
-                            + " for the key");
+                            + ", but the target does not support that type. Restart with an --exclude pattern that"
+                            + " matches the key");
         }
 
         private CommandEffect skipBless() {
-            losses.warn("BLESS was called at the source and is not copied, since the target does not know it. The"
-                    + " target may evict keys that the source protects");
+            losses.warn("BLESS was run on the source but is not copied, because the target does not support"
+                    + " it. The target may evict keys that the source protects");
             return NO_OP;
         }
 
@@ -205,8 +205,9 @@ public final class CommandAdapter {
                             && args.view(2).remaining() > EMPTY_FUNCTION_PAYLOAD_BYTES);
             return adds
                     ? new CommandEffect.Refused(
-                            command.commandName() + " adds a library, and a target before Redis 7.0 has no"
-                                    + " functions. Start a new full copy to a newer target, or after deleting the library")
+                            command.commandName()
+                                    + " adds a function library, but targets older than Redis 7.0 do not support functions."
+                                    + " Start a new full copy, either to a newer target or after deleting the library")
                     : NO_OP;
         }
 
@@ -222,7 +223,7 @@ public final class CommandAdapter {
 
         /** Returns {@code Unknown}, which makes the caller read the whole key again from the source. */
         private CommandEffect recopyKey() {
-            return new CommandEffect.Unknown(args, "the target cannot be sent " + command.commandName());
+            return new CommandEffect.Unknown(args, command.commandName() + " cannot be sent to the target");
         }
 
         private CommandEffect standardEffect(RespCommand adapted) {

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.command;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.topology.SlotRange;
 import java.util.HashSet;
 import java.util.List;
@@ -111,7 +112,8 @@ public sealed interface CommandEffect {
         public Transfer {
             int minArgs = args.argEquals(0, "SMOVE") ? 4 : args.argEquals(0, "LMOVE") ? 5 : 3;
             if (args.argCount() < minArgs) {
-                throw new IndexOutOfBoundsException("Expected " + minArgs + " words");
+                throw new IndexOutOfBoundsException("Expected " + CountText.of(minArgs, "argument")
+                        + ", including the command name");
             }
         }
 

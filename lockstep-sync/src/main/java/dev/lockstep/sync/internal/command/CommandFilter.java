@@ -66,9 +66,9 @@ public final class CommandFilter {
         try {
             return filterKnown(command, args, database, selection);
         } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException e) {
-            return Result.refused(command.commandName() + " with " + args.argCount()
-                    + " words is not as it is known, so sync cannot tell which of its keys are copied. Is"
-                    + " the source newer than this program?");
+            return Result.refused(command.commandName() + " has unexpected arguments (argc=" + args.argCount()
+                    + "), so sync cannot determine which of its keys are selected. The source may be newer"
+                    + " than this version of Lockstep supports");
         }
     }
 
@@ -214,9 +214,8 @@ public final class CommandFilter {
     private static Result refuseMissingInput(ReplicatedCommand command, RespCommand args) {
         int[] written = command.writtenKeyIndexes(args);
         byte[] key = args.bytes(written[written.length - 1]);
-        return Result.refused(command.commandName() + " makes the key '" + KeyText.abbreviate(key)
-                + "', which is copied, from keys that are not copied. Copy what belongs together,"
-                + " or nothing of it");
+        return Result.refused(command.commandName() + " derives the selected key '" + KeyText.abbreviate(key)
+                + "' from keys that are not copied. Select all of these keys, or none of them");
     }
 
     private static Result filterSwapDb(RespCommand args, KeySelection selection) {
@@ -229,7 +228,7 @@ public final class CommandFilter {
         if (first == second || (whole && selection.hasDatabase(first) && selection.hasDatabase(second))) {
             return Result.of(args);
         }
-        return Result.refused("SWAPDB exchanges the databases " + first + " and " + second + ", of which not all keys"
-                + " are copied. Copy both of them whole, or none");
+        return Result.refused("SWAPDB swaps databases " + first + " and " + second
+                + ", but not all of their keys are copied. Copy both databases completely, or neither");
     }
 }

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.command;
 
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.StreamStopsException;
+import dev.lockstep.sync.internal.key.CountText;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -152,15 +153,15 @@ public final class CommandStream {
         byte first = buffer[readIndex];
         if (argsRemaining > 0) {
             if (first != '$') {
-                throw malformed(readIndex, describeByte(first), "'$' and the length of a word");
+                throw malformed(readIndex, describeByte(first), "'$' and a bulk length");
             }
             long length = parseHeader();
             if (length >= 0) {
                 if (length > maxBulkBytes) {
                     throw malformed(
                             readIndex,
-                            "a word of " + length + " bytes",
-                            "at most " + maxBulkBytes + ", as proto-max-bulk-len says");
+                            "an argument of " + length + " bytes",
+                            "at most " + maxBulkBytes + " (proto-max-bulk-len)");
                 }
                 bulkLength = (int) length;
             }
@@ -170,7 +171,7 @@ public final class CommandStream {
             int index = readIndex;
             long argCount = parseHeader();
             if (argCount == 0 || argCount > Integer.MAX_VALUE / 8) {
-                throw malformed(index, "a command of " + argCount + " words", "at least one");
+                throw malformed(index, "a command with " + argCount + " arguments", "at least one");
             }
             if (argCount > 0) {
                 argsRemaining = (int) argCount;
@@ -189,13 +190,14 @@ public final class CommandStream {
         }
         if (first == '-' && !allowsAnnotations) {
             throw new StreamStopsException(
-                    "Offset " + (bufferOffset + readIndex) + " of the replication stream has an error reply; expected a"
-                            + " command. Some services send one to a replica that they do not know. If a new full copy ends"
-                            + " here too, delete the target's keys lockstep:ck:*, and use --way key-by-key",
+                    "The replication stream contains an error reply at offset " + (bufferOffset + readIndex)
+                            + "; expected a command. Some managed services send one to unknown replicas. If a new"
+                            + " full copy fails here too, delete the target's keys lockstep:ck:*, and use --way"
+                            + " key-by-key",
                     bufferOffset + readIndex,
                     "an error reply; expected a command");
         }
-        throw malformed(readIndex, describeByte(first), "'*' and the number of words of a command");
+        throw malformed(readIndex, describeByte(first), "'*' and an argument count");
     }
 
     /** Skips a line such as {@code #TS:1700000000}, once all of it has arrived. */
@@ -219,7 +221,7 @@ public final class CommandStream {
         }
         int end = readIndex + bulkLength;
         if (buffer[end] != '\r' || buffer[end + 1] != '\n') {
-            throw malformed(end, "a word of more than the " + bulkLength + " bytes announced", "its end");
+            throw malformed(end, "an argument longer than its declared length of " + CountText.of(bulkLength, "byte"), "CRLF");
         }
         if (boundCount + 2 > argBounds.length) {
             argBounds = Arrays.copyOf(argBounds, 2 * argBounds.length);
@@ -245,7 +247,7 @@ public final class CommandStream {
             return -1;
         }
         if (end == readIndex + 1 || buffer[end] != '\r' || buffer[end + 1] != '\n') {
-            throw malformed(end, describeByte(buffer[end]), "a number and the end of its line");
+            throw malformed(end, describeByte(buffer[end]), "a number followed by CRLF");
         }
         readIndex = end + 2;
         return number;
@@ -280,7 +282,7 @@ public final class CommandStream {
         }
         if (isCommand("EXEC") || isCommand("DISCARD")) {
             throw malformed(
-                    readIndex, "the end of a transaction", "its beginning before; was the stream taken up within one?");
+                    readIndex, "EXEC or DISCARD without MULTI", "MULTI first (the stream may have been resumed inside a transaction)");
         }
         addCommandToUnit();
         return true;
@@ -296,7 +298,7 @@ public final class CommandStream {
             }
         }
         if (index < 0) {
-            throw malformed(readIndex, "a SELECT that names no database", "its number");
+            throw malformed(readIndex, "a SELECT without a valid database", "a database number");
         }
         database = index;
     }
@@ -374,7 +376,7 @@ public final class CommandStream {
             size = doubledCapacity();
             if (size == buffer.length) {
                 throw malformed(
-                        readIndex, "a transaction of more than " + size + " bytes", "a smaller one; it cannot be kept");
+                        readIndex, "a transaction of more than " + size + " bytes", "a transaction small enough to buffer");
             }
         }
         byte[] newBuffer = size == buffer.length ? buffer : new byte[size];
@@ -399,8 +401,8 @@ public final class CommandStream {
     private OperatorNeededException malformed(int index, String actual, String expected) {
         String reason = actual + "; expected " + expected;
         return new StreamStopsException(
-                "Offset " + (bufferOffset + index) + " of the replication stream has " + reason
-                        + ". Nothing behind it can be trusted: start a new full copy",
+                "Invalid replication stream at offset " + (bufferOffset + index) + ": found " + reason
+                        + ". The rest of the stream cannot be trusted: start a new full copy",
                 bufferOffset + index,
                 reason);
     }

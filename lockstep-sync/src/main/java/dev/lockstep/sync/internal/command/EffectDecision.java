@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.command;
 
+import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.topology.SlotRange;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,8 +30,8 @@ public final class EffectDecision {
             return new CommandEffect.Unknown(
                     args,
                     printableName(args)
-                            + " is not a command that is known to be sent to replicas, so sync cannot tell which"
-                            + " keys it changes. If it is a module's, the copy has to do without that module");
+                            + " is not a known replicated command, so sync cannot determine which keys it changes."
+                            + " If it is a module command, that module cannot be used during the copy");
         }
         try {
             return of(command, args, database, target, executedAtMillis);
@@ -42,9 +43,9 @@ public final class EffectDecision {
     /** A known command has unexpected arguments if the stream is corrupt, or the server is newer than this program. */
     static CommandEffect malformed(RespCommand args, RuntimeException e) {
         return new CommandEffect.Refused(
-                requireKnown(args).commandName() + " with " + args.argCount() + " words is not as it is known: "
-                        + (e instanceof NumberFormatException ? "a word is not a number" : e.getMessage())
-                        + ". Is the source newer than this program?");
+                requireKnown(args).commandName() + " has unexpected arguments (argc=" + args.argCount() + "): "
+                        + (e instanceof NumberFormatException ? "an argument is not a number" : e.getMessage())
+                        + ". The source may be newer than this version of Lockstep supports");
     }
 
     private static CommandEffect of(
@@ -57,9 +58,10 @@ public final class EffectDecision {
         String replacement = command.replicatedAs();
         if (replacement != null) {
             return new CommandEffect.Refused(
-                    command.commandName() + " was sent as it is, where servers send " + replacement
-                            + ". What it does elsewhere need not be what it did at the source. A script or a"
-                            + " function: set lua-replicate-commands to yes at the source. Then start a new full copy");
+                    command.commandName() + " was replicated verbatim; expected " + replacement
+                            + ". Replaying it on the target could give a different result. For a script or"
+                            + " function, set lua-replicate-commands to yes on the source. Then start a new full"
+                            + " copy");
         }
         return switch (command) {
             case PING, REPLCONF, OPINFO, SCRIPT_LOAD, SCRIPT_FLUSH, CLUSTER_SETSLOT -> new CommandEffect.NoOp();
@@ -83,9 +85,9 @@ public final class EffectDecision {
         int first = Math.toIntExact(args.number(1));
         int second = Math.toIntExact(args.number(2));
         if (target.sharded() || Math.max(first, second) >= target.databaseCount()) {
-            return new CommandEffect.Refused("SWAPDB exchanges the databases " + first + " and " + second
-                    + ", and the target cannot do that. Start a new full copy to one that has them, or one"
-                    + " database only");
+            return new CommandEffect.Refused("SWAPDB swaps databases " + first + " and " + second
+                    + ", which the target does not support. Start a new full copy to a target that has both"
+                    + " databases, or copy only one database");
         }
         return new CommandEffect.SwapDatabases(args, first, second);
     }
@@ -120,9 +122,9 @@ public final class EffectDecision {
         }
         if (command == ReplicatedCommand.SORT && target.sharded() && readsUnnamedKeys(canonical)) {
             return new CommandEffect.Refused(
-                    "SORT with BY or GET reads keys that it does not name, and a sharded target does not"
-                            + " do that. Start a new full copy. If the source uses this command again, choose a"
-                            + " target that is not sharded");
+                    "SORT with BY or GET reads undeclared keys, which a sharded target does not support."
+                            + " Start a new full copy. If the source uses this command again, choose a target that"
+                            + " is not sharded");
         }
         if (!sameSlot) {
             return crossSlotEffect(command, canonical, keyIndexes, target);
@@ -130,8 +132,9 @@ public final class EffectDecision {
         int destinationDatabase = destinationDatabaseOf(command, canonical);
         if (destinationDatabase >= target.databaseCount()) {
             return new CommandEffect.Refused(
-                    command.commandName() + " to database " + destinationDatabase + ", and the target has "
-                            + target.databaseCount() + ". Start a new full copy to a target that has it");
+                    command.commandName() + " writes to database " + destinationDatabase
+                            + ", but the target has only " + CountText.of(target.databaseCount(), "database")
+                            + ". Start a new full copy to a target that has this database");
         }
         return new CommandEffect.SingleSlot(new SlotCommand(command, canonical, slot));
     }
@@ -149,7 +152,7 @@ public final class EffectDecision {
         if (!commands.isEmpty()) {
             return new CommandEffect.Split(List.copyOf(commands));
         }
-        String reason = "the target does not know " + command.commandName();
+        String reason = "the target does not support " + command.commandName();
         // Copying keys again covers only the selected database, so it cannot replace a command that writes to another
         // database.
         return destinationDatabaseOf(command, canonical) < 0
@@ -161,7 +164,7 @@ public final class EffectDecision {
     private static ReplicatedCommand requireKnown(RespCommand canonical) {
         ReplicatedCommand command = ReplicatedCommand.of(canonical);
         if (command == null) {
-            throw new IllegalArgumentException("its plain form is not known");
+            throw new IllegalArgumentException("it cannot be rewritten as a basic command");
         }
         return command;
     }
@@ -270,6 +273,6 @@ public final class EffectDecision {
         String name = args.name();
         return name.length() <= MAX_NAME_LENGTH && name.matches("[\\w.|-]+")
                 ? name
-                : "A word that cannot be a command's name, of " + args.view(0).remaining() + " bytes,";
+                : "An invalid command name of " + CountText.of(args.view(0).remaining(), "byte");
     }
 }

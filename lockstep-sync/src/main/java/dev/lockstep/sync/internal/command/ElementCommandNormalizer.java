@@ -41,7 +41,7 @@ final class ElementCommandNormalizer {
             }
         }
         if (listStart < 0) {
-            throw new IndexOutOfBoundsException("the word " + listKeyword + " is missing");
+            throw new IndexOutOfBoundsException("the keyword " + listKeyword + " is missing");
         }
         return builder.addRange(args, listStart, listEnd(args, listStart, argsPerElement))
                 .build();
@@ -67,7 +67,7 @@ final class ElementCommandNormalizer {
     private static int listEnd(RespCommand args, int listStart, int argsPerElement) {
         long count = args.number(listStart + 1);
         if (count < 0 || count > (args.argCount() - listStart - 2) / argsPerElement) {
-            throw new IndexOutOfBoundsException("it lists fewer elements than it counts");
+            throw new IndexOutOfBoundsException("it has fewer elements than its declared count");
         }
         return listStart + 2 + (int) count * argsPerElement;
     }

@@ -65,7 +65,7 @@ public enum KeyPositions {
     /** Returns {@code keyCount} argument indexes, starting at {@code from} and {@code step} apart. */
     private static int[] range(int from, long keyCount, int step, int argCount) {
         if (keyCount < 1 || from + (keyCount - 1) * step >= argCount || keyCount > argCount) {
-            throw new IndexOutOfBoundsException("Expected " + keyCount + " keys among " + argCount + " words");
+            throw new IndexOutOfBoundsException("Invalid key count " + keyCount + " for argc=" + argCount);
         }
         int[] indexes = new int[(int) keyCount];
         for (int i = 0; i < indexes.length; i++) {
@@ -104,7 +104,7 @@ public enum KeyPositions {
 
     private static int requireInBounds(int index, RespCommand args) {
         if (index >= args.argCount()) {
-            throw new IndexOutOfBoundsException("Expected a key behind STORE");
+            throw new IndexOutOfBoundsException("Expected a key after STORE");
         }
         return index;
     }

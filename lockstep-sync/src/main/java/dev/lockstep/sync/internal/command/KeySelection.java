@@ -237,7 +237,7 @@ public record KeySelection(
         String conflict = mapping.findConflict(name);
         if (conflict != null) {
             throw new OperatorNeededException(
-                    "The copy stops, because " + conflict + ". " + KeyMapping.CONFLICT_ADVICE);
+                    "The copy stopped because " + conflict + ". " + KeyMapping.CONFLICT_ADVICE);
         }
         return mapping.targetName(name);
     }
@@ -321,7 +321,7 @@ public record KeySelection(
                         mapping = mapping.withDatabase(
                                 Integer.parseInt(value.split("=", -1)[0]), Integer.parseInt(value.split("=", -1)[1]));
                     case "map-prefix" -> mapping = mapping.withPrefix(value.split("=", -1)[0], value.split("=", -1)[1]);
-                    default -> throw new IllegalArgumentException("'" + text + "' is no selection of keys");
+                    default -> throw new IllegalArgumentException("Invalid key selection '" + text + "'");
                 }
             }
         }

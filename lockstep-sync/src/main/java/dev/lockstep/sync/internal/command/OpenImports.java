@@ -59,7 +59,8 @@ public final class OpenImports {
 
     private static SlotsMovedException mixedDatabases() {
         return new SlotsMovedException(
-                "slots moved atomically while several databases were in use, and Valkey may then replicate writes to the wrong database");
+                "slots were migrated atomically while several databases were in use, which can make"
+                        + " Valkey replicate writes to the wrong database");
     }
 
     public boolean isEmpty() {

@@ -192,6 +192,6 @@ public final class RespCommand {
     /** Omits the arguments, which may be secret. */
     @Override
     public String toString() {
-        return name() + " (" + argCount() + " words)";
+        return name() + " (argc=" + argCount() + ")";
     }
 }

@@ -48,9 +48,8 @@ public final class SearchCommands {
 
     /** The warning that the command is not copied. */
     public static String skippedWarning(String clientName) {
-        return clientName
-                + " was called at the source and is not copied, since it changes search indexes and no keys. Call it at the"
-                + " target too";
+        return clientName + " was run on the source but is not copied, because it changes search indexes rather"
+                + " than keys. Run it on the target too";
     }
 
     /** Whether a module's command belongs to the search module, whose first argument names an index and not a key. */

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.command;
 
+import dev.lockstep.sync.internal.key.CountText;
 import java.util.Set;
 
 /**
@@ -27,8 +28,9 @@ public record TargetCapabilities(boolean sharded, int databaseCount, Set<Replica
     /** Why a target lacks a database, and what to do; continues a sentence after "and". */
     public static String missingDatabaseText(boolean sharded, int databaseCount) {
         return sharded && databaseCount == 1
-                ? "the target cluster has database 0 only; copy to a target that is no cluster, or set cluster-databases (Valkey 9)"
-                : "the target has " + databaseCount + ". Set " + (sharded ? "cluster-databases" : "databases")
-                        + " in its configuration to more";
+                ? "the target cluster has database 0 only; copy to a non-cluster target, or set"
+                        + " cluster-databases (Valkey 9)"
+                : "the target has only " + CountText.of(databaseCount, "database") + ". Increase "
+                        + (sharded ? "cluster-databases" : "databases") + " in its configuration";
     }
 }

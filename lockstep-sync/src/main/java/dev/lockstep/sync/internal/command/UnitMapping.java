@@ -54,7 +54,8 @@ public final class UnitMapping {
         if (command == ReplicatedCommand.FLUSHDB
                 && !selection.mergedWith(database).isEmpty()) {
             throw new DivergenceException(
-                    "the source flushed database " + database + ", which shares its place at the target with another");
+                    "the source flushed database " + database
+                            + ", which is mapped to the same target database as another one");
         }
         int[] keyIndexes = command.keyPositions().indexesOrEmpty(args);
         if (keyIndexes.length == 0) {
@@ -111,7 +112,7 @@ public final class UnitMapping {
             return args;
         }
         throw new DivergenceException(
-                "the source swapped the databases " + first + " and " + second + ", and keys are mapped");
+                "the source swapped databases " + first + " and " + second + " while a key mapping is in use");
     }
 
     /** SORT builds the names of further keys from the patterns after BY and GET. */
@@ -129,11 +130,10 @@ public final class UnitMapping {
                     continue; // it names no key
                 }
                 if (!map.mapsUniformly(Arrays.copyOf(pattern, star))) {
-                    throw new OperatorNeededException("The copy stops before a SORT of the key '"
-                            + KeyText.abbreviate(args.bytes(1))
-                            + "': its pattern '" + KeyText.abbreviate(pattern)
-                            + "' may name keys with a mapped prefix, and keys"
-                            + " without it. Leave out the key that SORT stores with --exclude");
+                    throw new OperatorNeededException("The copy stopped before a SORT of the key '"
+                            + KeyText.abbreviate(args.bytes(1)) + "': its pattern '" + KeyText.abbreviate(pattern)
+                            + "' may match keys both with and without a mapped prefix. Leave out the destination"
+                            + " key of SORT with --exclude");
                 }
                 mapped[i] = map.targetName(pattern);
             }

@@ -54,11 +54,11 @@ public final class KeyMapping {
     /** @throws IllegalArgumentException if a number is negative */
     public KeyMapping withDatabase(int from, int to) {
         if (from < 0 || to < 0) {
-            throw new IllegalArgumentException("The number of a database is 0 or more; got " + from + "=" + to);
+            throw new IllegalArgumentException("Database numbers must not be negative, but got " + from + "=" + to);
         }
         if (databases.getOrDefault(from, to) != to) {
-            throw new IllegalArgumentException("Database " + from + " is mapped to " + databases.get(from) + " and to "
-                    + to + "; expected one of them");
+            throw new IllegalArgumentException("Database " + from + " is mapped to both " + databases.get(from)
+                    + " and " + to + "; expected only one mapping");
         }
         Map<Integer, Integer> updated = new TreeMap<>(databases);
         if (from != to) {
@@ -76,7 +76,8 @@ public final class KeyMapping {
         Prefix added = new Prefix(unescape(from), unescape(to));
         if (MetadataKeys.isMetadataKey(ByteBuffer.wrap(added.to()))) {
             throw new IllegalArgumentException(
-                    "The prefix " + MetadataKeys.PREFIX + " belongs to the copy's own keys; choose another one");
+                    "The prefix " + MetadataKeys.PREFIX
+                            + " is reserved for Lockstep's metadata keys; choose another prefix");
         }
         for (Prefix other : prefixes) {
             if (other.toString().equals(added.toString())) {
@@ -84,11 +85,11 @@ public final class KeyMapping {
             }
             if (Arrays.equals(other.from(), added.from())) {
                 throw new IllegalArgumentException(
-                        "'" + other + "' and '" + added + "' map the same prefix; expected one of them");
+                        "'" + other + "' and '" + added + "' map the same prefix; expected only one mapping");
             }
             if (startsWith(other.to(), added.to()) || startsWith(added.to(), other.to())) {
-                throw new IllegalArgumentException("'" + other + "' and '" + added + "' could give two keys the same"
-                        + " name; expected new prefixes of which neither begins with the other");
+                throw new IllegalArgumentException("'" + other + "' and '" + added
+                        + "' could map two keys to the same name; neither target prefix may begin with the other");
             }
         }
         List<Prefix> updated = new ArrayList<>(prefixes);
@@ -192,7 +193,7 @@ public final class KeyMapping {
         byte[] name = applyPrefixes(source);
         if (name != source && MetadataKeys.isMetadataKey(ByteBuffer.wrap(name))) {
             return "the key '" + KeyText.abbreviate(source) + "' would become '" + KeyText.abbreviate(name)
-                    + "', a name of the copy's own keys";
+                    + "', which is reserved for Lockstep's metadata keys";
         }
         if (name != source || Arrays.equals(revertPrefixes(name), source)) {
             return null;

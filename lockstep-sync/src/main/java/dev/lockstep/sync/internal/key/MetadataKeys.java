@@ -31,7 +31,8 @@ public record MetadataKeys(String name) {
     public static MetadataKeys named(String name) {
         if (!name.matches("[A-Za-z0-9_.-]{1,40}")) {
             throw new IllegalArgumentException(
-                    "'" + name + "' cannot be the name of a copy; expected 1 to 40 of A-Z, a-z, 0-9, '_', '.' and '-'");
+                    "Invalid copy name '" + name
+                            + "': expected 1 to 40 characters from A-Z, a-z, 0-9, '_', '.' and '-'");
         }
         return new MetadataKeys(name);
     }

@@ -44,12 +44,13 @@ final class AofCommandReader {
         } catch (OperatorNeededException | KeyDiffersException e) {
             throw loadError(file, position, e.getMessage());
         } catch (DivergenceException | SlotsMovedException e) {
-            throw loadError(file, position, e.getMessage() + ". Have a server load the files, and use its snapshot");
+            throw loadError(file, position, e.getMessage()
+                    + ". Load the files into a Redis server, and use its snapshot instead");
         } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException e) {
-            throw loadError(file, position, "its words do not fit its name. Check the file with redis-check-aof");
+            throw loadError(file, position, "its arguments are invalid. Check the file with redis-check-aof");
         }
         if (position < file.end()) {
-            throw loadError(file, position, "the file has become shorter. Load a copy that no server writes to");
+            throw loadError(file, position, "the file was truncated during the load. Load a copy that no server is writing to");
         }
     }
 

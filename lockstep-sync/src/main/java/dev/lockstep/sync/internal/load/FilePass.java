@@ -272,9 +272,9 @@ final class FilePass {
         public boolean acceptKey(int database, ByteBuffer name) {
             DatabaseKey key = new DatabaseKey(database, name);
             if (target.selection().databaseAtTarget(database) >= context.databaseCount() && !key.isMetadataKey()) {
-                throw new OperatorNeededException("The " + key + " has no place: the target has only "
+                throw new OperatorNeededException("Cannot load the " + key + ": the target has only "
                         + (context.databaseCount() == 1 ? "database 0" : context.databaseCount() + " databases")
-                        + ". Choose with --databases and --map-database");
+                        + ". Select or map databases with --databases and --map-database");
             }
             ReplayFilter filter = target.filter();
             return filter == null || filter.replays(key);

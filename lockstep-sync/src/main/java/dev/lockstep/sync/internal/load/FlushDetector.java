@@ -60,13 +60,13 @@ final class FlushDetector {
             if (entry.getValue().flushAllCalls > before.flushAllCalls
                     || (ranFlushDb && hasLostDatabaseZero(primaries, entry.getKey()))) {
                 throw new OperatorNeededException(
-                        entry.getKey() + " was flushed during the load. Stop the client that does so");
+                        entry.getKey() + " was flushed during the load. Stop the client that flushed it");
             }
             if (ranFlushDb) {
                 context.warnings()
                         .accept(
-                                entry.getKey()
-                                        + " has run FLUSHDB during the load. If that was in a loaded database, load the files again");
+                                "FLUSHDB was run on " + entry.getKey()
+                                        + " during the load. If it affected a database being loaded, load the files again");
             }
         }
     }

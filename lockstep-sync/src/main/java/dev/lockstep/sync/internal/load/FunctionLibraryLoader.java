@@ -57,11 +57,12 @@ final class FunctionLibraryLoader {
         if (!context.targetFormat().supports(RdbFormat.REDIS_7)) {
             if (!librariesToLoad.isEmpty() && context.selection().isAll()) {
                 throw new OperatorNeededException(
-                        "The files have the function libraries " + librariesToLoad.keySet()
-                                + ", and a server before 7.0 has no functions."
-                                + " Choose a newer target. To load only the keys, give a selection such as --exclude 'lockstep:*'");
+                        "The files contain the function libraries " + librariesToLoad.keySet()
+                                + ", but servers older than Redis 7.0 do not support functions. Choose a newer target."
+                                + " To load only the keys, specify a selection such as --exclude 'lockstep:*'");
             } else if (!librariesToLoad.isEmpty()) {
-                warn("The function libraries of the files are left out, because a server before 7.0 has no functions");
+                warn("Skipping the function libraries in the files, because servers older than Redis 7.0"
+                        + " do not support functions");
             }
             return;
         }
@@ -71,7 +72,8 @@ final class FunctionLibraryLoader {
             // code.
             if (!librariesToLoad.isEmpty()) {
                 warn(
-                        "The function libraries of the files are left out, because the target has libraries, and the options select or map keys");
+                        "Skipping the function libraries in the files, because the target already has"
+                                + " libraries and the options select or map keys");
             }
             return;
         }
@@ -90,8 +92,8 @@ final class FunctionLibraryLoader {
                 && !librariesToLoad.keySet().equals(librariesByServer.get(0).keySet())
                 && findRestoreError(primaries, replacesAll ? Map.of() : targetLibraries, librariesByServer.get(0))
                         == null) {
-            warn("The shards had function libraries that do not go together (" + error
-                    + "). The target gets those of the first shard");
+            warn("The shards had conflicting function libraries (" + error
+                    + "). Only those of the first shard are loaded");
             librariesToLoad = librariesByServer.get(0);
             error = null;
         }
@@ -99,22 +101,23 @@ final class FunctionLibraryLoader {
         // Without an error, FUNCTION RESTORE is needed only if it adds or removes a library.
         targetLibraries.keySet().removeAll(librariesToLoad.keySet());
         if (error != null && librariesToLoad.isEmpty()) {
-            warn("The target keeps its function libraries " + targetLibraries.keySet()
-                    + ", which the files do not have: " + error);
+            warn("Cannot remove the target's function libraries " + targetLibraries.keySet()
+                    + ", which are not in the files: " + error);
         } else if (error != null) {
             throw new OperatorNeededException(
-                    "The target refuses the function libraries " + librariesToLoad.keySet() + ": " + error
+                    "The target rejects the function libraries " + librariesToLoad.keySet() + ": " + error
                             + (error.contains("already exists") && !replacesAll
                                     ? ". Delete the target's library that has this function, or use --existing replace, which removes it"
-                                    : ". Expected a target that runs their code, and a user with +function|restore"));
+                                    : ". The target must be able to run their code, and the user needs +function|restore"));
         } else if (replacesAll && !targetLibraries.isEmpty()) {
-            warn("The target loses its function libraries " + targetLibraries.keySet()
-                    + ", which the files do not have");
+            warn("The target's function libraries " + targetLibraries.keySet()
+                    + " will be removed, because they are not in the files");
             restorePolicy = "FLUSH";
         } else if (!librariesToLoad.isEmpty()) {
             restorePolicy = replacesAll ? "FLUSH" : "REPLACE";
         } else if (replacesAll && atTarget == null) {
-            warn("The files have no function library. Any of the target stay, since its user may not list them");
+            warn("The files contain no function libraries. Any libraries on the target are kept,"
+                    + " because its user is not allowed to list them");
         }
     }
 
@@ -127,7 +130,7 @@ final class FunctionLibraryLoader {
                 String error = findRestoreError(primaries, atTarget, missing);
                 if (error != null) {
                     missing.remove(library.getKey());
-                    warn("The function library " + library.getKey() + " is left out: " + error);
+                    warn("Skipping the function library " + library.getKey() + ": " + error);
                 }
             }
         }
@@ -168,9 +171,9 @@ final class FunctionLibraryLoader {
             if (node.callOrError(restoreCommand(codes, "APPEND")) instanceof Reply.Failure failure
                     && !failure.text().contains(INVALID_LIBRARY_ERROR)) {
                 if (!failure.isTransient()) {
-                    return node + " answered: " + failure.text();
+                    return node + " returned: " + failure.text();
                 }
-                warn("The function libraries could not be tried: " + node + " answered: " + failure.text());
+                warn("Cannot test the function libraries: " + node + " returned: " + failure.text());
             }
         }
         return null;

@@ -6,6 +6,7 @@ import dev.lockstep.sync.KeptKey;
 import dev.lockstep.sync.LoadListener;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.sink.TargetKeyScan;
@@ -90,9 +91,9 @@ final class KeptKeyReporter implements TargetKeyScan.PageHandler {
         }
         StringBuilder text = new StringBuilder(String.format(
                 Locale.ROOT,
-                "%,d keys of the files %s loaded, because the target has its own (--existing keep):",
-                total,
-                loaded ? "were not" : "would not be"));
+                "%s in the files %s loaded, because the target has its own version (--existing keep):",
+                CountText.of(total, "key"),
+                loaded ? (total == 1 ? "was not" : "were not") : "would not be"));
         byType.forEach((type, group) -> {
             text.append("\n  ").append(type).append(": ").append(String.join(", ", group.names));
             if (group.count > NAMES_PER_TYPE) {

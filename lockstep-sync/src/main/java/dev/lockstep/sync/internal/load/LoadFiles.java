@@ -84,7 +84,7 @@ final class LoadFiles implements AutoCloseable {
                 }
             });
         } catch (RetryLaterException e) {
-            throw new IllegalStateException("No server was asked", e);
+            throw new IllegalStateException("No server has been queried", e);
         }
     }
 
@@ -92,7 +92,7 @@ final class LoadFiles implements AutoCloseable {
         try {
             progress.advance(bytes);
         } catch (RetryLaterException e) {
-            throw new IllegalStateException("No server was asked", e);
+            throw new IllegalStateException("No server has been queried", e);
         }
     }
 

@@ -46,7 +46,7 @@ final class LoadReporter {
 
     void beginPhase(LoadListener.Phase next, long bytes) {
         listenerThread = Thread.currentThread();
-        LOG.debug("The load enters phase {}, with {} bytes to read", next, bytes);
+        LOG.debug("Entering load phase {}, with {} bytes to read", next, bytes);
         phase = next;
         totalBytes = bytes;
         doneBytes = 0;

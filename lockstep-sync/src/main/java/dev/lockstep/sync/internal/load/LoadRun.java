@@ -53,11 +53,11 @@ public final class LoadRun {
     private static final int RESERVE_BYTES = 4 << 20;
 
     private static final String PARTIAL_LOAD_ADVICE =
-            "The target holds a part of the data, perhaps with expiry times that are too"
-                    + " late. Load it again with --existing replace";
+            "The target contains only part of the data, possibly with TTLs that are too long."
+                    + " Repeat the load with --existing replace";
     private static final String PARTIAL_KEEP_ADVICE =
-            "The target's own keys were not written, and it may have got some of the missing ones."
-                    + " Load it again with --existing keep";
+            "The target's existing keys were not modified, but some of the missing keys may have"
+                    + " been loaded. Repeat the load with --existing keep";
 
     private final CopyOptions options;
     private final LoadOptions loadOptions;
@@ -204,7 +204,8 @@ public final class LoadRun {
             // The load's own failure is more informative, so this one only causes the warning below.
         }
         reporter.warn(
-                "The target may keep keys that begin with lockstep:. The same command removes them when it runs again");
+                "Temporary keys that begin with lockstep: may remain on the target. Run the same"
+                        + " command again to remove them");
     }
 
     /**
@@ -292,7 +293,7 @@ public final class LoadRun {
                 if (attempt == MAX_ATTEMPTS) {
                     throw e;
                 }
-                reporter.warn("The load starts again, because " + e.getMessage());
+                reporter.warn("Restarting the load, because " + e.getMessage());
             }
         }
     }
@@ -330,8 +331,8 @@ public final class LoadRun {
                     throw e;
                 }
                 stablePolls = 0;
-                reporter.warn("Slots of the target are moving. The load waits up to " + RESHARDING_TIMEOUT.toMinutes()
-                        + " minutes for that to end");
+                reporter.warn("Slots of the target are being migrated. Waiting up to "
+                        + RESHARDING_TIMEOUT.toMinutes() + " minutes for the migration to finish");
             }
         }
         return connect(context);
@@ -373,7 +374,7 @@ public final class LoadRun {
         try {
             replicas.await();
         } catch (RetryLaterException e) {
-            reporter.warn("Only the primaries are known to have all data: " + e.getMessage());
+            reporter.warn("Cannot confirm that the target's replicas received all loaded data: " + e.getMessage());
         }
         primaries.throwIfFailed();
     }

@@ -99,9 +99,9 @@ final class OfflineCheck {
             warn(
                     searchCommand != null
                             ? SearchCommands.skippedWarning(searchCommand)
-                            : "The files have the command '"
-                                    + KeyText.abbreviate(args.bytes(0))
-                                    + "'. Only a target that knows it can take them: one with the same rename-command, or with its module");
+                            : "The files contain the unknown command '" + KeyText.abbreviate(args.bytes(0))
+                                    + "'. They can only be loaded into a target that supports it, through the same"
+                                    + " rename-command or its module");
         } else if (command == ReplicatedCommand.SCRIPT_LOAD) {
             OpaqueCommandForwarder.storeScript(scriptsBySha, args.bytes(2));
         } else if (command == ReplicatedCommand.EVAL || command == ReplicatedCommand.EVALSHA) {
@@ -111,7 +111,7 @@ final class OfflineCheck {
                                     ? args
                                     : OpaqueCommandForwarder.evalshaToEval(scriptsBySha, args))
                             .bytes(1));
-            warn("The files have scripts, which a load runs again at the target");
+            warn("The files contain scripts, which a load will run again on the target");
         } else if (!libraries.tryApply(args) && !FilePlanner.readsCopyTempKey(args)) {
             boolean hasPayload = command == ReplicatedCommand.RESTORE || command == ReplicatedCommand.RESTORE_ASKING;
             planners.computeIfAbsent(hasPayload ? RdbFormat.ofPayload(args.bytes(3)) : COMMAND_FORMAT, this::newPlanner)
@@ -121,7 +121,8 @@ final class OfflineCheck {
 
     private FilePlanner newPlanner(RdbFormat format) {
         AllowedLosses losses =
-                new AllowedLosses(EnumSet.allOf(Loss.class), loss -> warn("A load needs --lose. " + loss));
+                new AllowedLosses(EnumSet.allOf(Loss.class), loss -> warn("Loading these files requires --lose. "
+                        + loss));
         return new FilePlanner(UNRESTRICTED_TARGET, format, losses, KeySelection.ALL, () -> 0, keyTimes, fieldTimes);
     }
 

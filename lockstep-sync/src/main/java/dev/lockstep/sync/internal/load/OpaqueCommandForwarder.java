@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.command.SearchCommands;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.sink.CopyContext;
@@ -129,17 +130,18 @@ final class OpaqueCommandForwarder {
     }
 
     private static OperatorNeededException stagingUnsupported(RespCommand args) {
-        return new OperatorNeededException(args.name() + " cannot run on the private names that this load needs."
-                + " Load the files into a spare server, and use its snapshot");
+        return new OperatorNeededException(args.name()
+                + " cannot run on the temporary key names that this load uses. Load the files into a"
+                + " spare server, and use its snapshot");
     }
 
     private List<byte[]> requireKeys(RespCommand args) throws RetryLaterException, InterruptedException {
         List<byte[]> keys = resolver.keysOf(args);
         if (keys.isEmpty()) {
             byte[] name = args.bytes(0);
-            throw new OperatorNeededException("the target does not know '" + KeyText.abbreviate(name)
-                    + "' as a command on keys. If the source has renamed a command to this, give the target the same"
-                    + " rename-command. If it is a module's, load that module at the target");
+            throw new OperatorNeededException("the target does not recognize '" + KeyText.abbreviate(name)
+                    + "' as a command that operates on keys. If it is a renamed command, configure the same"
+                    + " rename-command on the target. If it is a module command, load that module on the target");
         }
 
         return keys;
@@ -160,17 +162,20 @@ final class OpaqueCommandForwarder {
         if (selectedCount < keys.size()
                 || context.selection().mapping().renamesKeys()
                 || (keys.isEmpty() && !selection.isAll())) {
-            throw new OperatorNeededException(args.name() + " may write keys that are left out or renamed."
-                    + " Load this file alone and whole into a single server, and copy from there");
+            throw new OperatorNeededException(args.name()
+                    + " may write keys that are excluded or renamed. Load only this file, unfiltered, into"
+                    + " a standalone server, and copy from there");
         }
         if (selection.databaseAtTarget(database) >= context.databaseCount()) {
-            throw new OperatorNeededException(args.name() + " writes to database " + database + ", and the target has "
-                    + context.databaseCount() + ". Choose another target, or use --map-database");
+            throw new OperatorNeededException(args.name() + " writes to database " + database
+                    + ", but the target has only " + CountText.of(context.databaseCount(), "database")
+                    + ". Choose another target, or use --map-database");
         }
         Set<Integer> slots = keys.stream().map(KeySlot::of).collect(Collectors.toSet());
         if (primaries.isSharded() && slots.size() != 1) {
-            throw new OperatorNeededException(args.name() + " does not name keys of one slot, as a cluster requires."
-                    + " Load this file into a single server, and copy from there");
+            throw new OperatorNeededException("The keys of " + args.name()
+                    + " do not hash to a single slot, as a cluster requires. Load this file into a"
+                    + " standalone server, and copy from there");
         }
         return primaries.isSharded() ? slots.iterator().next() : 0;
     }
@@ -187,7 +192,8 @@ final class OpaqueCommandForwarder {
         }
         context.warnings()
                 .accept(
-                        "The files have scripts, which run again at the target. Expiry times that they set count from now");
+                        "The files contain scripts, which are run again on the target. Any TTLs that they set"
+                                + " count from now");
         applier.forwardScript(unit, slot, selection.databaseAtTarget(database), args);
     }
 
@@ -195,8 +201,8 @@ final class OpaqueCommandForwarder {
     static RespCommand evalshaToEval(Map<String, byte[]> scriptsBySha, RespCommand evalsha) {
         byte[] body = scriptsBySha.get(evalsha.text(1).toLowerCase(Locale.ROOT));
         if (body == null) {
-            throw new OperatorNeededException("EVALSHA calls a script that no earlier command has. Have a server load"
-                    + " the file, and use its snapshot");
+            throw new OperatorNeededException("EVALSHA calls a script that no earlier command defines. Load the file into a Redis"
+                    + " server, and use its snapshot instead");
         }
         return evalsha.withArg(0, ascii("EVAL")).withArg(1, body);
     }
@@ -206,7 +212,7 @@ final class OpaqueCommandForwarder {
             scriptsBySha.put(
                     HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(script)), script);
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("Every JVM has SHA-1", e);
+            throw new IllegalStateException("SHA-1 is not available in this JVM", e);
         }
     }
 }

@@ -92,8 +92,9 @@ final class TargetCheck implements DryRunSink {
             hasExpiryTimes |= expiryMillis.isPresent();
         } else if (!ProvisionalTimes.acceptsFieldExpiry(context.targetFormat(), expiryMillis.orElse(0))) {
             throw new OperatorNeededException(
-                    "a field of a hash expires at " + expiryMillis.orElse(0) + " ms, and Redis takes no time after"
-                            + " the year 4199. Choose Valkey for a target, or leave the key out with --exclude");
+                    "a hash field expires at " + expiryMillis.orElse(0)
+                            + " ms, but Redis does not support expiry times after the year 4199. Use a Valkey"
+                            + " target, or leave the key out with --exclude");
         }
     }
 

@@ -141,8 +141,9 @@ final class TargetLoader {
         if (!result.isComplete()) {
             context.warnings()
                     .accept(
-                            "The files have more keys than this heap can track. So the load needs more time and memory, and a dry run names only some of"
-                                    + " the kept keys. Raise the heap, as with JDK_JAVA_OPTIONS=-Xmx8g");
+                            "The Java heap is too small to track all keys in the files, so the load needs more"
+                                    + " time and memory, and a dry run lists only some of the kept keys. Increase the heap,"
+                                    + " for example with JDK_JAVA_OPTIONS=-Xmx8g");
         }
         flushDetector.recordBaseline(primaries);
         result.readTarget(primaries, keptKeys, progress);
@@ -238,7 +239,8 @@ final class TargetLoader {
         if (!context.selection().isAll()
                 && !(missingKeys == null ? check.loadsAnyKey() : missingKeys.selectsAnyKey())) {
             context.warnings()
-                    .accept("The selection takes no key of the files. Check --include, --exclude and --databases");
+                    .accept("No key in the files matches the selection. Check --include, --exclude and"
+                            + " --databases");
         }
         memoryPlan = memory.plan(
                 memory.isLimited() && check.canBuildCollections(), missingKeys == null || missingKeys.isComplete());
@@ -444,7 +446,7 @@ final class TargetLoader {
     private void checkEvictions(TargetNodes primaries, long evictedBefore)
             throws RetryLaterException, InterruptedException {
         long evicted = readEvictedCount(primaries) - evictedBefore;
-        String message = "The target has evicted " + evicted + " keys during the load";
+        String message = "The target has evicted " + evicted + (evicted == 1 ? " key" : " keys") + " during the load";
         if (evicted > 0 && !loadOptions.allowsEviction()) {
             throw new OperatorNeededException(message + ". Raise its maxmemory, or use --allow-eviction for a cache");
         }
@@ -452,7 +454,8 @@ final class TargetLoader {
             context.warnings()
                     .accept(message
                             + (hasCommands
-                                    ? ". A key that the files write again after its eviction has only those later writes"
+                                    ? ". If the files write to a key after it was evicted, the key contains only those"
+                                            + " later writes"
                                     : ""));
         }
     }

@@ -154,9 +154,10 @@ final class TargetPermissionProbe {
 
         private OperatorNeededException permissionError(Map<String, String> commands) {
             return new OperatorNeededException(
-                    "The load needs " + String.join(", ", commands.keySet()) + ", and " + primary.address()
-                            + " refuses that: " + commands.values().iterator().next()
-                            + ". Grant its user these commands and their keys, or choose a target that has not renamed them");
+                    "The load requires " + String.join(", ", commands.keySet()) + ", which " + primary.address()
+                            + " rejects: " + commands.values().iterator().next()
+                            + ". Grant the user these commands and access to their keys, or choose a target that"
+                            + " has not renamed them");
         }
 
         /**
@@ -168,8 +169,8 @@ final class TargetPermissionProbe {
             List<Reply> replies = transactionRefusal == null ? probeByQueueing(commands) : probeByAclDryRun(commands);
             if (replies.isEmpty()) {
                 context.warnings()
-                        .accept("It could not be checked whether " + primary.address()
-                                + " permits the commands of the load. Its user needs +multi +exec for that");
+                        .accept("Cannot check whether " + primary.address()
+                                + " permits the commands that the load uses. This check requires +multi +exec");
             }
             List<@Nullable String> refusals = new ArrayList<>();
             for (int i = 0; i < commands.size(); i++) {

@@ -109,14 +109,12 @@ final class TargetSizeLimits {
         }
         if (limit < 0 && setting.equals(MAX_BULK_LEN)) {
             context.warnings()
-                    .accept("The files have values of more than 1 MB, and it could not be checked whether "
-                            + primary.address() + " takes them: it does not tell its " + MAX_BULK_LEN);
+                    .accept("The files contain values larger than 1 MB. Cannot check whether " + primary.address()
+                            + " accepts them, because it does not report " + MAX_BULK_LEN);
         } else if (limit >= 0 && length > limit) {
-            throw new OperatorNeededException(command.name() + " of the key '"
-                    + KeyText.abbreviate(command.bytes(1))
-                    + "' needs " + length + " bytes in one piece, and " + primary.address() + " takes " + limit
-                    + ". Raise its " + setting
-                    + ", or leave the key out with --exclude");
+            throw new OperatorNeededException(command.name() + " of the key '" + KeyText.abbreviate(command.bytes(1))
+                    + "' requires " + length + " bytes at once, but " + primary.address() + " accepts at most "
+                    + limit + ". Raise its " + setting + ", or leave the key out with --exclude");
         }
     }
 }

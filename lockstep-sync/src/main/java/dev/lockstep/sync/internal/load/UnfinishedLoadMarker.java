@@ -40,14 +40,15 @@ final class UnfinishedLoadMarker {
      * @throws OperatorNeededException if the earlier load selected all keys, or the same keys as this one
      */
     void checkForKeep() {
-        String problem = "The load at " + earlierMarker
-                + " has not finished. Its keys may have old values, and expiry times that are thousands of years too late";
+        String problem = "The load started at " + earlierMarker
+                + " has not finished. Its keys may have stale values, and TTLs that are thousands of"
+                + " years too long";
         String deleteCommand = "DEL '" + key + "' at the target";
         if (earlierLoadSelected(KeySelection.ALL) || earlierLoadSelected(context.selection())) {
             throw new OperatorNeededException(problem
-                    + ", and --existing keep would keep them. Repeat that load with --existing replace, which also"
-                    + " removes what applications have written to the selected keys since. Or accept them with "
-                    + deleteCommand);
+                    + ", and --existing keep would keep them. Repeat that load with --existing replace,"
+                    + " which also discards later application writes to the selected keys. Or, to accept"
+                    + " the keys as they are, run " + deleteCommand);
         }
         if (earlierMarker != null) {
             context.warnings()

@@ -327,11 +327,10 @@ public final class MemoryGuard implements WriteAdmission {
                     break;
                 }
                 if (timedOut || headroomBytes(facts) < -profile.reserveBytes / 4) {
-                    throw new TargetFullException("The load has stopped to leave the rest of the memory of "
-                            + primary.address()
-                            + " to its applications. It had "
-                            + TargetMemory.formatMegabytes(LimitedNode.usedBytes(facts))
-                            + " in use (maxmemory " + TargetMemory.formatMegabytes(facts.number("maxmemory")) + ")"
+                    throw new TargetFullException("The load stopped to leave the remaining memory of "
+                            + primary.address() + " for applications. The server had "
+                            + TargetMemory.formatMegabytes(LimitedNode.usedBytes(facts)) + " in use (maxmemory "
+                            + TargetMemory.formatMegabytes(facts.number("maxmemory")) + ")"
                             + (bytes > MIN_RESERVE_BYTES
                                     ? ", and the next write needs " + TargetMemory.formatMegabytes(bytes)
                                     : "")

@@ -206,7 +206,7 @@ final class MemoryLayout {
                                 ? entry + sdsBytes(name.length()) + allocationBytes(40)
                                 : mergedAllocationBytes(name, orderBytes);
                     case SET -> (packsListsAndSets ? 0 : entry) + sdsBytes(name.length());
-                    default -> throw new IllegalArgumentException(family + " has no table");
+                    default -> throw new IllegalArgumentException("Type " + family + " has no hash table layout");
                 };
     }
 

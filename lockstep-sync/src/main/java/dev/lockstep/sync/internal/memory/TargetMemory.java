@@ -112,8 +112,8 @@ public final class TargetMemory {
             ServerFacts facts = LimitedNode.readFacts(primary);
             boolean evicts = allowsEviction && facts.mayEvict();
             if (facts.text("maxmemory").isEmpty()) {
-                reportDoubt("It could not be checked whether the data fit: " + primary.address()
-                        + " does not tell its maxmemory");
+                reportDoubt("Cannot check whether the data fits: " + primary.address()
+                        + " does not report its maxmemory");
             } else if (facts.number("maxmemory") > 0
                     && !(evicts && facts.text("maxmemory_policy").startsWith("allkeys"))) {
                 byte[] probeKey = ascii(context.metadataKeys().probeKey(primaries.anySlotOf(primary)));
@@ -223,7 +223,8 @@ public final class TargetMemory {
             FreeMemory free) {
         if (estimate.minPeakBytes() > free.maxBytes && estimate.estimatedFinalBytes() <= free.estimatedBytes) {
             warn(
-                    "The data would fit as they are at the end, but were larger on the way. Load them into a larger spare server, and then load its snapshot");
+                    "The final data set would fit, but it grows larger while the commands are replayed."
+                            + " Load the files into a larger spare server, and then load its snapshot");
         }
         // The backlog may still be short at the data's peak, so the lower bound adds it only to the final size.
         long minFinalBytes = estimate.minFinalBytes() + backlog.minBytes(facts);
@@ -291,14 +292,14 @@ public final class TargetMemory {
                                 + " of that, so a lower repl-backlog-size helps too"
                         : "");
         if (cannotFit && !ignoresMemory) {
-            throw new OperatorNeededException(text + ". --ignore-target-memory tries it all the same");
+            throw new OperatorNeededException(text + ". Use --ignore-target-memory to try anyway");
         }
         reportDoubt(text);
     }
 
     private void reportDoubt(String text) {
         if (requiresFit) {
-            throw new OperatorNeededException(text + ". Without --require-fit the load tries it all the same");
+            throw new OperatorNeededException(text + ". Omit --require-fit to try anyway");
         }
         warn(text);
     }

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
  */
 final class ComparisonPermissions {
 
-    private static final String GRANT_ADVICE = "Grant what the user mover has in docs/permissions.md";
+    private static final String GRANT_ADVICE = "Grant the permissions listed for the user 'mover' in docs/permissions.md";
 
     /**
      * Queries whether the server has PEXPIRETIME (element 0 of the reply) and FUNCTION (element 1). The comparison uses them only if so.
@@ -65,7 +65,7 @@ final class ComparisonPermissions {
                 if (commandInfo instanceof Reply.Failure failure) {
                     return List.of(new Finding(
                             Weight.FAILS,
-                            "At " + node + " of the " + side + " the comparison may not call COMMAND INFO ("
+                            "The comparison is not allowed to run COMMAND INFO on " + side + " server " + node + " ("
                                     + failure.text() + ")",
                             GRANT_ADVICE));
                 }
@@ -73,7 +73,7 @@ final class ComparisonPermissions {
                 ServerFacts.Permissions permissions = new ServerInspection(probe)
                         .probePermissions(Stream.concat(requiredCommands.stream(), READ_COMMANDS_BY_TYPE.stream())
                                 .toList());
-                List<Finding> findings = evaluate(node + " of the " + side, permissions, requiredCommands);
+                List<Finding> findings = evaluate(side + " server " + node, permissions, requiredCommands);
                 if (!findings.isEmpty()) {
                     return findings;
                 }
@@ -106,7 +106,7 @@ final class ComparisonPermissions {
         if (refused.remove("multi")
                 || (refused.isEmpty() && !permissions.unknown().isEmpty())) {
             return List.of(Finding.unchecked(
-                    "It could not be found out whether the comparison may read " + server,
+                    "Cannot determine whether the comparison has permission to read " + server,
                     "Run lockstep verify before the cut-over"));
         }
         if (refused.isEmpty()) {
@@ -118,8 +118,8 @@ final class ComparisonPermissions {
         // commands.
         return List.of(new Finding(
                 fails ? Weight.FAILS : Weight.WARNING,
-                "At " + server + " the comparison may not call " + String.join(", ", refused)
-                        + (fails ? "" : ": the cut-over fails if a key needs one of them"),
+                "The comparison is not allowed to run " + String.join(", ", refused) + " on " + server
+                        + (fails ? "" : ": the cut-over will fail if a key requires one of these commands"),
                 GRANT_ADVICE,
                 !fails));
     }

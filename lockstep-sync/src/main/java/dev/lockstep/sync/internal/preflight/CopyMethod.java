@@ -35,11 +35,11 @@ public record CopyMethod(Kind kind, String refusal) {
         KEYWISE_CHOSEN_TOO_LATE
     }
 
-    private static final String REFUSED_IN_EARLIER_RUN = "it did so when this copy began";
+    private static final String REFUSED_IN_EARLIER_RUN = "it was rejected when this copy started";
 
     private static final String KEYWISE_GUARANTEE =
-            "Each value in the target is one that the source had, and the target is equal once writes rest; but keys arrive in"
-                    + " any order, and transactions not as one";
+            "Every value in the target existed in the source, and the target converges once"
+                    + " writes stop; but keys arrive in any order, and transactions are not applied atomically";
 
     /**
      * Chooses the method.
@@ -87,26 +87,26 @@ public record CopyMethod(Kind kind, String refusal) {
             case PSYNC_REFUSED ->
                 new Finding(
                         Weight.FAILS,
-                        "The source refuses PSYNC (" + refusal + "), which --way psync asks for",
-                        "Allow +psync and +replconf, or leave out --way for a copy key by key, which promises less");
+                        "The source rejects PSYNC (" + refusal + "), which --way psync requires",
+                        "Grant +psync and +replconf, or omit --way to copy key by key, with weaker guarantees");
             case KEYWISE_CHOSEN_TOO_LATE ->
                 new Finding(
                         Weight.FAILS,
-                        "This copy was begun by PSYNC, and cannot go on key by key",
-                        "Leave out --way. Or, for a new copy key by key, delete the keys of the target that begin with "
-                                + metadataKeys.prefix());
+                        "This copy was started with PSYNC and cannot be resumed key by key",
+                        "Omit --way. Or, to start a new key-by-key copy, delete the target's keys that begin"
+                                + " with " + metadataKeys.prefix());
             case PSYNC_REVOKED ->
                 new Finding(
                         Weight.FAILS,
-                        "This copy was begun by PSYNC, which the source refuses now (" + refusal + ")",
-                        "Allow it again. Or, for a copy key by key, which promises less, delete the keys of the target that"
-                                + " begin with " + metadataKeys.prefix());
+                        "This copy was started with PSYNC, which the source now rejects (" + refusal + ")",
+                        "Allow PSYNC again. Or, to copy key by key, with weaker guarantees, delete the"
+                                + " target's keys that begin with " + metadataKeys.prefix());
             case WRONG_PSYNC_NAME ->
                 new Finding(
                         Weight.FAILS,
-                        "The source does not replicate under the name that was given (" + refusal + ")",
-                        "Correct --psync-command, or leave it out for a copy key by key. If each node has another name, give"
-                                + " --psync-command-at with the address that this message shows");
+                        "The source rejects the configured PSYNC command name (" + refusal + ")",
+                        "Correct --psync-command, or omit it to copy key by key. If the name differs between"
+                                + " nodes, use --psync-command-at with the address in this message");
         };
     }
 
@@ -115,15 +115,15 @@ public record CopyMethod(Kind kind, String refusal) {
         if (kind == Kind.KEYWISE_CHOSEN) {
             return new Finding(
                     Weight.WARNING,
-                    "The source is copied key by key, as --way asks. " + detection.describe() + ". "
+                    "The source is copied key by key, as requested with --way. " + detection.describe() + ". "
                             + KEYWISE_GUARANTEE,
                     "See docs/sync-limits.md#copying-without-psync");
         }
         return new Finding(
                 Weight.WARNING,
-                "The source refuses PSYNC (" + refusal + "), so it is copied key by key. " + detection.describe() + ". "
-                        + KEYWISE_GUARANTEE,
-                "For a copy in the source's order, allow +psync and +replconf, or give the name of a renamed PSYNC with"
-                        + " --psync-command. See docs/sync-limits.md#copying-without-psync");
+                "The source rejects PSYNC (" + refusal + "), so it is copied key by key. " + detection.describe()
+                        + ". " + KEYWISE_GUARANTEE,
+                "To preserve the order of writes, grant +psync and +replconf, or specify the name of"
+                        + " a renamed PSYNC with --psync-command. See docs/sync-limits.md#copying-without-psync");
     }
 }

@@ -34,8 +34,9 @@ public final class CutOverChecks {
     private static final Pattern BAD_TIMEOUT = Pattern.compile("(?i)timeout is not an integer");
 
     private static final String NO_PAUSE_ADVICE =
-            "leave out --cut-over, and end the running copy with lockstep cut-over --to TARGET, which tells you when to stop"
-                    + " the writers. Or stop them first, and add --writes-stopped";
+            "omit --cut-over, and finish the running copy with lockstep cut-over --to TARGET,"
+                    + " which tells you when to stop the writers. Or stop the writers first, and add"
+                    + " --writes-stopped";
 
     private final ServerAccess source;
     private final ServerAccess target;
@@ -111,9 +112,9 @@ public final class CutOverChecks {
         if (trackingRefusal != null) {
             findings.add(new Finding(
                     Weight.WARNING,
-                    "The target does not report its changes (" + trackingRefusal
-                            + "), so the application cannot write until every key is compared",
-                    "For a short cut-over, grant +hello and +client|tracking there"));
+                    "Cannot track key changes on the target (" + trackingRefusal
+                            + "), so application writes stay blocked until every key has been compared",
+                    "For a short cut-over, grant +hello and +client|tracking on the target"));
         }
         return findings;
     }
@@ -150,15 +151,15 @@ public final class CutOverChecks {
         return List.of(new Finding(
                 Weight.FAILS,
                 "The source cannot pause writes for the cut-over: " + refusal,
-                "Grant its user +client|pause and +client|unpause. If the service forbids that, or the server is older than"
-                        + " Redis 6.2, " + NO_PAUSE_ADVICE));
+                "Grant the source's user +client|pause and +client|unpause. If the provider does not"
+                        + " allow that, or the server is older than Redis 6.2, " + NO_PAUSE_ADVICE));
     }
 
     /** Checks that the sentinels of the source, if any, would not fail over a primary whose writes are paused. */
     private Finding checkSentinels() throws InterruptedException {
         try {
             SentinelTimeoutCheck.check(source);
-            return new Finding(Weight.OK, "The source can pause writes, so a cut-over will do that", "");
+            return new Finding(Weight.OK, "The source supports pausing writes, so a cut-over will pause them", "");
         } catch (OperatorNeededException e) {
             return new Finding(Weight.FAILS, String.valueOf(e.getMessage()), "");
         }
@@ -198,13 +199,13 @@ public final class CutOverChecks {
                     return List.of(
                             new Finding(
                                     Weight.FAILS,
-                                    node
-                                            + " of the source does not count its commands (INFO commandstats) or its changes"
-                                            + " (rdb_changes_since_last_save), so nothing can prove that nobody writes there",
+                                    "Source server " + node
+                                            + " does not report command counts (INFO commandstats) or change counts"
+                                            + " (rdb_changes_since_last_save), so sync cannot verify that writes have stopped",
                                     "Stop the application, compare with lockstep verify, stop sync, and delete the target's keys lockstep:ck:*"));
                 }
             }
         }
-        return List.of(new Finding(Weight.OK, "The source's counters can show that nobody writes", ""));
+        return List.of(new Finding(Weight.OK, "The source reports the counters needed to verify that writes have stopped", ""));
     }
 }

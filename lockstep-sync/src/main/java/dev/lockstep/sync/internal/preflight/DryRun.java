@@ -74,7 +74,7 @@ public final class DryRun {
         try {
             return new Preflight(CheckRetrier.retry(this::collectFindings, CheckRetrier.WHILE_LOADING_OR_BUSY));
         } catch (RetryLaterException e) {
-            throw new SyncException("A check failed: " + e.getMessage() + ". Try again", e);
+            throw new SyncException("A preflight check failed: " + e.getMessage() + ". Try again", e);
         }
     }
 
@@ -172,9 +172,9 @@ public final class DryRun {
                 && !isEmpty(targets)) {
             findings.add(new Finding(
                     Weight.FAILS,
-                    "The source holds no key, but the target does: nothing will be removed, and the copy waits until the"
-                            + " source has one",
-                    "Did you swap source and target? To have the target emptied, choose --existing replace"));
+                    "The source is empty, but the target is not: nothing will be removed, and the copy"
+                            + " waits until the source has a key",
+                    "Did you swap source and target? To empty the target, use --existing replace"));
         }
         findings.addAll(startChecks.checkMethodAndCutOver(method, sources));
         if (!options.endsByCutOver) {
@@ -195,7 +195,8 @@ public final class DryRun {
             String blocker = Membership.findConflict(records, options, isSameSource);
             return blocker == null ? List.of() : List.of(new Finding(Weight.FAILS, blocker, ""));
         } catch (ErrorReplyException e) {
-            return List.of(Finding.unchecked("Whether members copy to the target is not known: " + e.getMessage(), ""));
+            return List.of(Finding.unchecked("Cannot determine whether other sync processes (--member) are copying to the target: "
+                    + e.getMessage(), ""));
         }
     }
 
@@ -228,11 +229,11 @@ public final class DryRun {
         return psyncSupport.verdict() == PsyncSupport.Verdict.SUPPORTED
                 ? new Finding(
                         Weight.OK,
-                        "The source offers " + options.psyncName + ", so sync follows it as a replica does",
+                        "The source supports " + options.psyncName + ", so sync will connect as a replica",
                         "")
                 : Finding.unchecked(
-                        "Sync will ask for " + options.psyncName + ", which could not be tried ("
-                                + psyncSupport.reason() + ")",
+                        "Sync will use " + options.psyncName + ", which could not be tested (" + psyncSupport.reason()
+                                + ")",
                         "");
     }
 
@@ -291,30 +292,32 @@ public final class DryRun {
             if (nearest == null || !Files.isDirectory(nearest) || !Files.isWritable(nearest)) {
                 return List.of(new Finding(
                         Weight.FAILS,
-                        nearest + " cannot be written to, for the spool " + folder,
+                        "Cannot use the spool directory " + folder + ": " + nearest + " is not writable",
                         "Choose another --spool"));
             }
             long usableBytes = Files.getFileStore(nearest).getUsableSpace();
             if (usableBytes < totalBytes) {
                 findings.add(new Finding(
                         Weight.WARNING,
-                        "The data of the source takes " + (totalBytes >> 20)
-                                + " MiB in memory, and the spool's disk has room for " + (usableBytes >> 20)
-                                + " MiB: the snapshots may not fit",
-                        "Choose another --spool, or make room"));
+                        "The source's data uses " + (totalBytes >> 20)
+                                + " MiB of memory, but the disk of the spool directory has only "
+                                + (usableBytes >> 20) + " MiB free: the snapshots may not fit",
+                        "Choose another --spool, or free up disk space"));
             }
         } catch (IOException e) {
-            findings.add(Finding.unchecked("The room for the spool is not known: " + e.getMessage(), ""));
+            findings.add(Finding.unchecked("Cannot determine the free disk space in the spool directory: "
+                    + e.getMessage(), ""));
         }
         if (largestShardBytes > options.maxSpoolBytes) {
             findings.add(new Finding(
                     Weight.WARNING,
-                    "A shard of the source has " + (largestShardBytes >> 20)
-                            + " MiB of data in memory, and its spool may take " + (options.maxSpoolBytes >> 20)
-                            + " MiB: its snapshot may not fit",
-                    "Give more with --spool-size"));
+                    "A source shard has " + (largestShardBytes >> 20)
+                            + " MiB of data in memory, but its disk buffer (spool) is limited to "
+                            + (options.maxSpoolBytes >> 20) + " MiB: its snapshot may not fit",
+                    "Increase --spool-size"));
         }
-        return findings.isEmpty() ? List.of(new Finding(Weight.OK, "The spool " + folder + " has room", "")) : findings;
+        return findings.isEmpty() ? List.of(new Finding(Weight.OK, "The spool directory " + folder
+                + " has enough free space", "")) : findings;
     }
 
     private int anySlotOf(NodeAddress primary) {

@@ -72,7 +72,7 @@ final class HotKeyCheck {
             ServerAccess source, List<NodeAddress> primaries, ChangeDetection detection, KeySelection selection)
             throws RetryLaterException, InterruptedException {
         if (detection.kind() == ChangeDetection.Kind.NONE) {
-            return List.of(unchecked("nothing tells which keys change"));
+            return List.of(unchecked("there is no way to detect which keys change"));
         }
         List<HotKey> hotKeys = new ArrayList<>();
         try {
@@ -148,9 +148,9 @@ final class HotKeyCheck {
                 Weight.WARNING,
                 String.format(
                         Locale.ROOT,
-                        "The %s is too large for how often it changes: it takes %,d MiB, and changed %,d times while sync listened."
-                                + " Each read of it will hold the source up for roughly %,d ms, and the target will lag by roughly"
-                                + " %,.1f s for it",
+                        "The %s is too large for how often it changes (size: %,d MiB, changes during"
+                                + " sampling: %,d). Each read of the key will block the source for roughly %,d ms and"
+                                + " add roughly %,.1f s of lag to the target",
                         hot.key(),
                         hot.bytes() >> 20,
                         hot.changes(),
@@ -161,7 +161,7 @@ final class HotKeyCheck {
 
     private static Finding unchecked(String reason) {
         return Finding.unchecked(
-                "sync could not look for large keys that change often: " + reason,
-                "The copy names such keys in its log");
+                "Cannot check for large keys that change often: " + reason,
+                "Such keys are logged during the copy");
     }
 }

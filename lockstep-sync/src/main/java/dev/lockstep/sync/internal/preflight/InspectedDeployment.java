@@ -110,7 +110,7 @@ public record InspectedDeployment(
     }
 
     private static String describeRefusal(ServerConnection probe, Reply.Failure failure) {
-        return probe.node() + " does not say whether it is the target of a copy itself: " + failure.text()
+        return "Cannot determine whether " + probe.node() + " is itself the target of a copy: " + failure.text()
                 + (failure.is(ErrorCode.NOPERM) ? ". Grant its user +hgetall and ~" + MetadataKeys.PREFIX + "*" : "");
     }
 
@@ -166,10 +166,11 @@ public record InspectedDeployment(
                 .findFirst()
                 .ifPresent(copy -> findings.add(new Finding(
                         Weight.FAILS,
-                        "The source is itself a copy of the target, so that every write would go round for ever. End that copy with "
-                                + "cut-over, or with cut-over --source-lost if its source was lost. If it has finished, delete the keys of the source that begin with "
+                        "The source is itself a copy of the target, so every write would be replicated in an"
+                                + " endless loop. End that copy with cut-over, or with cut-over --source-lost if its"
+                                + " source was lost. If it has finished, delete the source's keys that begin with "
                                 + copy.getKey().prefix()
-                                + ". If it goes on, choose keys that it leaves out",
+                                + ". If it must keep running, select only keys that it excludes",
                         "")));
         findings.addAll(target.checkSharedTarget(selection));
         return findings;
@@ -192,6 +193,7 @@ public record InspectedDeployment(
         List<String> others = registry.otherNames(selection.metadataKeys());
         return others.isEmpty()
                 ? List.of()
-                : List.of(new Finding(Weight.OK, "No key of this copy can meet one of the copies " + others, ""));
+                : List.of(new Finding(Weight.OK, "The keys of this copy cannot collide with those of the other copies "
+                        + others, ""));
     }
 }

@@ -48,24 +48,26 @@ final class KeywiseChecks {
         if (absent.remove("memory") || server.permissions().denied().contains("memory")) {
             findings.add(new Finding(
                     Weight.WARNING,
-                    server.address()
-                            + " of the source does not tell the size of a key (MEMORY USAGE): sync reads 32 keys at"
-                            + " a time, however large they are",
+                    "Source server " + server.address()
+                            + " does not report key sizes (MEMORY USAGE): sync reads 32 keys at a time, regardless"
+                            + " of their size",
                     "Grant +memory|usage if the source has large keys"));
         }
         if (!absent.isEmpty()) {
             findings.add(new Finding(
                     Weight.FAILS,
-                    server.address() + " of the source has neither PSYNC nor " + String.join(", ", absent)
-                            + ", which a copy key by key needs",
-                    "Ask its provider for one of the two"));
+                    "Source server " + server.address() + " supports neither PSYNC nor " + String.join(", ", absent)
+                            + ", which a key-by-key copy requires",
+                    "Ask your provider to enable either of them"));
         }
         if (server.mayEvict() && !NoTouch.isSafe(server.info())) {
             findings.add(new Finding(
                     Weight.WARNING,
-                    server.address() + " of the source evicts keys (maxmemory-policy " + server.text("maxmemory_policy")
-                            + "), and before Redis 8.4 and Valkey 9 each read of the copy counts as a use: it may evict other keys than usual",
-                    "Give it room while it is copied"));
+                    "Source server " + server.address() + " evicts keys (maxmemory-policy "
+                            + server.text("maxmemory_policy")
+                            + "). Before Redis 8.4 and Valkey 9, each read by sync counts as an access, so"
+                            + " different keys than usual may be evicted",
+                    "Give the server enough memory to avoid evictions during the copy"));
         }
         return findings;
     }

@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.ErrorReplyException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ScanPage;
@@ -49,20 +50,20 @@ final class LargeKeyCheck {
                 .filter(server -> server.number("used_memory") == 0 || server.number("used_memory") > maxBytes)
                 .toList();
         LargeKeyCheck search = new LargeKeyCheck(selection, heapBytes);
-        String subject = "a key larger than " + (maxBytes >> 20) + " MiB, at which a copy key by key ends";
+        String subject = "keys larger than " + (maxBytes >> 20) + " MiB, which would stop a key-by-key copy";
         for (ServerFacts server : candidates) {
             try (ServerConnection probe = source.probe(server.address())) {
                 search.scan(probe, server, Math.max(1, MAX_PAGES / candidates.size()));
             } catch (ErrorReplyException e) {
                 search.findings.add(
-                        Finding.unchecked("sync could not look for " + subject + ": " + e.getMessage(), ""));
+                        Finding.unchecked("Cannot check for " + subject + ": " + e.getMessage(), ""));
                 return search.findings;
             }
         }
         if (search.isIncomplete) {
             search.findings.add(Finding.unchecked(
-                    "sync looked at only " + PreflightChecks.formatNumber(search.scannedKeys) + " keys for " + subject,
-                    "redis-cli --memkeys looks at all of them"));
+                    "Checked only " + CountText.of(search.scannedKeys, "key") + " for " + subject,
+                    "Run redis-cli --memkeys to check all keys"));
         }
         return search.findings;
     }

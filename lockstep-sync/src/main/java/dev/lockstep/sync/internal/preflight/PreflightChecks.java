@@ -6,6 +6,7 @@ import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.rdb.RestoreEncoding;
 import dev.lockstep.sync.internal.server.ServerFacts;
@@ -129,7 +130,8 @@ final class PreflightChecks {
                 .max()
                 .orElse(0);
         if (libraries > 0) {
-            ok("The source has " + libraries + " libraries of functions, which are copied too");
+            ok("The source has " + (libraries == 1 ? "1 function library" : libraries + " function libraries")
+                    + ", which will be copied too");
         }
     }
 
@@ -140,7 +142,7 @@ final class PreflightChecks {
                         .distinct()
                         .sorted()
                         .collect(Collectors.joining(" and "))
-                + ", " + formatNumber(countKeys(servers, copied)) + " keys, "
+                + ", " + CountText.of(countKeys(servers, copied), "key") + ", "
                 + mib(servers.stream()
                         .mapToLong(server -> server.number("used_memory"))
                         .sum())
@@ -165,9 +167,9 @@ final class PreflightChecks {
                 BASIC_COMMANDS.stream().filter(permissions.absent()::contains).toList();
         if (!absent.isEmpty()) {
             fail(
-                    server.address() + " of the target has no " + String.join(", ", absent)
-                            + ", which every copy needs",
-                    "Ask its provider for that, or choose another target");
+                    "Target server " + server.address() + " does not support " + String.join(", ", absent)
+                            + ", which sync requires",
+                    "Ask your provider to enable the missing commands, or choose another target");
         }
         Predicate<String> isRefused = name ->
                 permissions.denied().contains(name) || permissions.absent().contains(name);
@@ -177,13 +179,14 @@ final class PreflightChecks {
             return;
         }
         String message =
-                "At " + server.address() + " of the target sync may not call " + String.join(", ", refusedKillCommands);
+                "On target server " + server.address() + ", sync is not allowed to run "
+                        + String.join(", ", refusedKillCommands);
         if (isRefused.test("watch")) {
             warn(
-                    message + ", nor watch: a write that arrives late on a lost connection can be applied twice",
+                    message + " or watch: a delayed write from a lost connection may be applied twice",
                     grantAdvice(refusedKillCommands) + ", or +watch");
         } else {
-            ok(message + ", so it guards each transaction by WATCH, which costs the target more");
+            ok(message + ", so it guards each transaction with WATCH, which adds load on the target");
         }
     }
 
@@ -199,8 +202,9 @@ final class PreflightChecks {
             String side, List<ServerFacts> servers, Set<String> optional, boolean warnsOfDeniedRepair) {
         for (ServerFacts server : servers) {
             ServerFacts.Permissions permissions = server.permissions();
-            String user = permissions.user() == null ? "its user" : "user '" + permissions.user() + "'";
-            String messagePrefix = "At " + server.address() + " of the " + side + " " + user + " may not call ";
+            String user = permissions.user() == null ? "the user" : "user '" + permissions.user() + "'";
+            String messagePrefix = "On " + side + " server " + server.address() + ", " + user
+                    + " is not allowed to run ";
             List<String> deniedOptional = new ArrayList<>(permissions.denied());
             deniedOptional.retainAll(optional);
             List<String> denied = new ArrayList<>(RequiredCommands.summarize(permissions.denied()));
@@ -208,35 +212,37 @@ final class PreflightChecks {
             if (warnsOfDeniedRepair && !deniedOptional.isEmpty()) {
                 warn(
                         messagePrefix + String.join(", ", deniedOptional)
-                                + ": a key that comes to differ cannot be read by itself, so sync makes a new full"
+                                + ": a key that diverges cannot be repaired individually, so sync will make a new full"
                                 + " copy instead",
                         grantAdvice(deniedOptional));
             }
             if (permissions.absent().contains("psync")) {
                 fail(
-                        server.address() + " of the " + side + " has no PSYNC, as some managed services have none",
-                        "If its provider has renamed the command, give the name with --psync-command");
+                        "The " + side + " server " + server.address()
+                                + " does not support PSYNC, which some managed services disable",
+                        "If your provider has renamed the command, specify its name with --psync-command");
             }
             if (permissions.keysDenied()) {
                 fail(
-                        "At " + server.address() + " of the " + side + " " + user + " may not use all keys",
-                        "Grant them with ACL SETUSER: ~*");
+                        "On " + side + " server " + server.address() + ", " + user
+                                + " does not have access to all keys",
+                        "Grant access with ACL SETUSER: ~*");
             }
             if (!denied.isEmpty()) {
                 fail(messagePrefix + String.join(", ", denied), grantAdvice(denied));
             } else if (!permissions.unknown().isEmpty()) {
                 unchecked(
-                        "At " + server.address() + " of the " + side + " it could not be found out whether " + user
-                                + " may call " + String.join(", ", permissions.unknown()),
-                        "See docs/permissions.md, or, from Redis 7.0 on, grant +acl|dryrun and"
-                                + " +acl|whoami and ask again");
+                        "Cannot determine whether " + user + " is allowed to run "
+                                + String.join(", ", permissions.unknown()) + " on " + side + " server "
+                                + server.address(),
+                        "See docs/permissions.md, or, on Redis 7.0 or later, grant +acl|dryrun and"
+                                + " +acl|whoami and try again");
             }
         }
     }
 
     private static String grantAdvice(List<String> commands) {
-        return "Grant it with ACL SETUSER: "
-                + commands.stream().map(name -> "+" + name).collect(Collectors.joining(" "));
+        return "Grant with ACL SETUSER: " + commands.stream().map(name -> "+" + name).collect(Collectors.joining(" "));
     }
 
     private void checkModules() {
@@ -249,8 +255,9 @@ final class PreflightChecks {
         if (!missing.isEmpty()) {
             warn(
                     "The source has modules that the target lacks: " + String.join(", ", missing)
-                            + ". The copy stops at the first key of a type that one of them brings",
-                    "Load them into the target, or do without them at the source: --exclude leaves out their keys, and not what is done to them");
+                            + ". The copy will stop at the first key of a type defined by one of them",
+                    "Load the modules on the target, or stop using them on the source: --exclude skips"
+                            + " their keys, but not their commands");
         }
     }
 
@@ -261,9 +268,8 @@ final class PreflightChecks {
                 missing.addAll(server.indexes());
             } else if (server.modules().contains("search")) {
                 unchecked(
-                        "It could not be found out whether " + server.address()
-                                + " has search indexes, which are not copied",
-                        "Grant +ft._list and ask again");
+                        "Cannot determine whether " + server.address() + " has search indexes, which are not copied",
+                        "Grant +ft._list and try again");
             }
         }
         facts.targets().stream()
@@ -274,7 +280,7 @@ final class PreflightChecks {
             warn(
                     "The source has search indexes that the target lacks, and they are not copied: "
                             + String.join(", ", missing),
-                    "Create the same ones at the target with FT.CREATE. The keys that they index are copied");
+                    "Create the same indexes on the target with FT.CREATE. The indexed keys are copied");
         }
     }
 
@@ -286,11 +292,10 @@ final class PreflightChecks {
         RdbFormat target = to.format();
         if (source == null || target == null) {
             unchecked(
-                    "It could not be found out in which form values are written by "
-                            + (source == null ? from.address() : to.address())
-                            + ", so sync cannot say whether the target knows all types",
-                    "Grant +function|dump and ask again. The copy stops at a value that the target"
-                            + " cannot read, and names it");
+                    "Cannot determine the RDB version of " + (source == null ? from.address() : to.address())
+                            + ", so sync cannot check whether the target supports all data types",
+                    "Grant +function|dump and try again. If the target cannot read a value, the copy"
+                            + " stops and reports the key");
             return;
         }
         List<String> refusals = RestoreEncoding.refusals(source, target).stream()
@@ -300,17 +305,18 @@ final class PreflightChecks {
             refusals.add("a stream whose producers use IDMP");
         }
         if (source.supports(RdbFormat.REDIS_8_8) && !target.supports(RdbFormat.REDIS_8_8)) {
-            refusals.add("a stream with entries that XNACK gave back");
+            refusals.add("a stream with entries released by XNACK");
         }
         if (refusals.isEmpty()) {
-            ok("All types of the source (form " + source.version() + ") cross to the target (form " + target.version()
-                    + ")");
+            ok("All data types of the source (RDB version " + source.version()
+                    + ") can be copied to the target (RDB version " + target.version() + ")");
         } else {
             warn(
-                    "From form " + source.version() + " to form " + target.version() + " some types do not cross: "
-                            + String.join(", ", refusals)
-                            + ". The copy stops at the first key of one, unless --lose allows the loss",
-                    "If the source has such keys, accept the loss with --lose, leave them out with --exclude, or choose another target");
+                    "Some data types cannot be converted from RDB version " + source.version() + " to "
+                            + target.version() + ": " + String.join(", ", refusals)
+                            + ". The copy will stop at the first such key, unless --lose allows the loss",
+                    "If the source has such keys, accept the loss with --lose, skip them with --exclude,"
+                            + " or choose another target");
         }
     }
 
@@ -330,17 +336,18 @@ final class PreflightChecks {
             return;
         }
         String message = "The source has keys in database "
-                + sourceDatabases.stream().map(String::valueOf).collect(Collectors.joining(", ")) + ", and "
+                + sourceDatabases.stream().map(String::valueOf).collect(Collectors.joining(", ")) + ", but "
                 + (facts.isTargetSharded() && targetDatabaseCount == 1
                         ? "the target cluster has database 0 only"
-                        : "the target has " + targetDatabaseCount);
+                        : "the target has only " + CountText.of(targetDatabaseCount, "database"));
         String advice = facts.isTargetSharded() && targetDatabaseCount == 1
-                ? "Choose database 0 (--databases 0), map the others to it (--map-database), set cluster-databases there (Valkey 9), or copy to a target that is no cluster"
-                : "Set " + setting + " in the target's configuration to more, or choose some (--databases)";
+                ? "Select database 0 (--databases 0), map the others to it (--map-database), set"
+                        + " cluster-databases on the target (Valkey 9), or copy to a non-cluster target"
+                : "Increase " + setting + " in the target's configuration, or select fewer databases (--databases)";
         if (selection.filter().isAll()) {
             fail(message, advice);
         } else {
-            unchecked(message + ". The copy stops if one of them is chosen", advice);
+            unchecked(message + ". The copy will stop if one of these keys is selected", advice);
         }
     }
 
@@ -352,10 +359,10 @@ final class PreflightChecks {
             long shardBytesPerSecond = bytesPerSecond / facts.sources().size();
             if (bytesPerSecond > 0 && backlog / Math.max(1, shardBytesPerSecond) < SHORT_BACKLOG_SECONDS) {
                 warn(
-                        server.address() + " writes about " + mib(shardBytesPerSecond) + "/s, and its backlog of "
-                                + mib(backlog)
-                                + " holds that of " + backlog / Math.max(1, shardBytesPerSecond)
-                                + " s: after a longer interruption sync needs a new full copy",
+                        server.address() + " writes about " + mib(shardBytesPerSecond)
+                                + "/s, so its replication backlog of " + mib(backlog) + " covers only "
+                                + backlog / Math.max(1, shardBytesPerSecond)
+                                + " s: after a longer disconnection, sync needs a new full copy",
                         "Set repl-backlog-size to at least " + mib(shardBytesPerSecond * SHORT_BACKLOG_SECONDS));
             }
             long limit = replicaBufferLimitBytes(server);
@@ -363,14 +370,14 @@ final class PreflightChecks {
                     shardBytesPerSecond * (server.number("used_memory_dataset") / SNAPSHOT_BYTES_PER_SECOND + 1);
             if (limit > 0 && bytesDuringSnapshot > limit) {
                 warn(
-                        server.address() + " may write " + mib(bytesDuringSnapshot)
-                                + " while it makes its snapshot, and ends the" + " connection at " + mib(limit)
-                                + " (client-output-buffer-limit replica)",
-                        "Set it to more, or to 0, while the full copy is made");
+                        server.address() + " may buffer " + mib(bytesDuringSnapshot)
+                                + " of writes while it creates its snapshot, but closes the replication connection at "
+                                + mib(limit) + " (client-output-buffer-limit replica)",
+                        "Raise the limit, or set it to 0, for the duration of the full copy");
             }
         }
         if (bytesPerSecond >= 0) {
-            ok("The source writes about " + mib(bytesPerSecond) + "/s at the moment");
+            ok("The source currently writes about " + mib(bytesPerSecond) + "/s");
         }
     }
 
@@ -392,7 +399,7 @@ final class PreflightChecks {
      */
     private void checkTargetState() {
         if (facts.leaseHolder() != null) {
-            fail("Another process copies to this target: " + facts.leaseHolder(), "Stop that one first");
+            fail("Another process is copying to this target: " + facts.leaseHolder(), "Stop that process first");
         }
         long targetKeys = countKeys(facts.targets(), selection::hasDatabase)
                 - facts.storedCopy().metadataKeyCount();
@@ -402,7 +409,7 @@ final class PreflightChecks {
         if (facts.storedCopy().exists()) {
             Finding conflict = SelectionCheck.findConflict(facts.storedCopy().selection(), selection);
             if (conflict == null) {
-                ok("The target holds this copy already, and sync continues it");
+                ok("The target already contains this copy, so sync will resume it");
             } else {
                 findings.add(conflict);
             }
@@ -410,35 +417,34 @@ final class PreflightChecks {
             switch (existing) {
                 case REPLACE ->
                     warn(
-                            "The target has " + formatNumber(targetKeys) + " keys: those "
-                                    + (isPartialCopy ? "of the chosen ones " : "")
-                                    + "that the source does not have will be"
-                                    + " removed",
-                            "If they are needed, choose another target");
+                            "The target has " + CountText.of(targetKeys, "key") + ": "
+                                    + (isPartialCopy ? "selected " : "")
+                                    + "keys that do not exist in the source will be removed",
+                            "If you need these keys, choose another target");
                 case FAIL -> {
-                    String message = "The target has " + formatNumber(targetKeys) + " keys (--existing fail)";
+                    String message = "The target has " + CountText.of(targetKeys, "key") + " (--existing fail)";
                     String advice = selection.isAll()
-                            ? "Empty it, or choose --existing replace or wipe"
-                            : "Choose --existing replace, which touches only the chosen keys";
+                            ? "Empty the target, or use --existing replace or wipe"
+                            : "Use --existing replace, which affects only the selected keys";
                     if (isPartialCopy) {
                         unchecked(
                                 message,
-                                "If some of the chosen ones are among them, the copy does not begin. " + advice);
+                                "The copy will not start if any existing key matches the selection. " + advice);
                     } else {
                         fail(message, advice);
                     }
                 }
                 case WIPE ->
                     warn(
-                            "The target has " + formatNumber(targetKeys) + " keys, and "
+                            "The target has " + CountText.of(targetKeys, "key") + ", and "
                                     + (selection.metadataKeys().isNamed()
-                                            ? "the chosen ones will be removed"
+                                            ? "the selected keys will be removed"
                                             : selection.isAll()
                                                     ? "will be emptied"
-                                                    : "will be emptied, also of the keys that are not chosen")
+                                                    : "will be emptied, including keys that are not selected")
                                     + " (--existing wipe)",
                             "");
-                case KEEP -> throw new IllegalStateException("A copy cannot keep the target's keys");
+                case KEEP -> throw new IllegalStateException("--existing keep is not supported for a copy");
             }
         }
     }
@@ -448,32 +454,32 @@ final class PreflightChecks {
             long minReplicas = server.setting("min-replicas-to-write", 0);
             if (minReplicas > server.number("connected_slaves")) {
                 fail(
-                        server.address() + " takes writes only with " + minReplicas
-                                + " replicas (min-replicas-to-write), and has "
-                                + server.number("connected_slaves"),
-                        "Give it its replicas, or set it to less");
+                        server.address() + " rejects writes: min-replicas-to-write is " + minReplicas
+                                + ", but it has "
+                                + CountText.of(server.number("connected_slaves"), "connected replica"),
+                        "Connect the missing replicas, or lower min-replicas-to-write");
             }
             if ("err".equals(server.text("rdb_last_bgsave_status"))
                     && "yes".equals(server.config().get("stop-writes-on-bgsave-error"))) {
                 fail(
-                        server.address() + " takes no writes, since it could not save its data"
-                                + " (stop-writes-on-bgsave-error)",
-                        "See its log");
+                        server.address()
+                                + " rejects writes because it failed to save a snapshot (stop-writes-on-bgsave-error)",
+                        "Check the server's log");
             }
             if (!server.config().containsKey("proto-max-bulk-len")) {
                 unchecked(
-                        server.address()
-                                + " of the target does not show how large a value may be (CONFIG GET). The copy"
-                                + " stops at one that it does not take, and names its key",
+                        "Cannot read the value size limit of target server " + server.address()
+                                + " (CONFIG GET). If it rejects a value, the copy stops and reports the key",
                         "");
             }
             for (String limit : List.of("proto-max-bulk-len", "client-query-buffer-limit")) {
                 long bytes = server.setting(limit, DEFAULT_MAX_BULK_BYTES);
                 if (bytes < DEFAULT_MAX_BULK_BYTES) {
                     warn(
-                            server.address() + " takes values of up to " + mib(bytes) + " (" + limit
-                                    + "). The copy builds a larger collection by commands, and stops at a larger string",
-                            "Set it to " + DEFAULT_MAX_BULK_BYTES + " or more, as it usually is");
+                            server.address() + " accepts values of up to " + mib(bytes) + " (" + limit
+                                    + "). Larger collections are written with multiple commands; a larger string stops the"
+                                    + " copy",
+                            "Raise the limit to the usual " + DEFAULT_MAX_BULK_BYTES + " or more");
                 }
             }
         }
@@ -483,10 +489,10 @@ final class PreflightChecks {
         for (ServerFacts server : facts.targets()) {
             if (server.mayEvict()) {
                 fail(
-                        server.address() + " of the target removes keys by itself when its memory is used up"
-                                + " (maxmemory-policy " + server.text("maxmemory_policy")
-                                + "), so the two would not stay equal",
-                        "Set maxmemory-policy to noeviction while it is copied to");
+                        "Target server " + server.address()
+                                + " evicts keys when it reaches maxmemory (maxmemory-policy "
+                                + server.text("maxmemory_policy") + "), so it would not stay in sync with the source",
+                        "Set maxmemory-policy to noeviction for the duration of the copy");
             }
         }
     }
@@ -499,14 +505,15 @@ final class PreflightChecks {
         long dataBytes = facts.sumAtSource("used_memory_dataset");
         if (dataBytes > capacityBytes && selection.isAll()) {
             fail(
-                    "The data of the source takes " + mib(dataBytes) + ", and the target may take " + mib(capacityBytes)
-                            + " (maxmemory)",
-                    "Set maxmemory to more, or add shards");
+                    "The source's data uses " + mib(dataBytes) + ", but the target is limited to "
+                            + mib(capacityBytes) + " (maxmemory)",
+                    "Raise maxmemory, or add shards");
         } else if (facts.sumAtSource("used_memory") > capacityBytes) {
             warn(
-                    "The source uses " + mib(facts.sumAtSource("used_memory")) + ", and the target may take "
+                    "The source uses " + mib(facts.sumAtSource("used_memory")) + ", and the target is limited to "
                             + mib(capacityBytes) + " (maxmemory)",
-                    "Watch it, or set maxmemory to more. A copy waits when the memory is used up");
+                    "Monitor the target's memory, or raise maxmemory. The copy pauses while the target is"
+                            + " out of memory");
         }
     }
 
@@ -516,12 +523,11 @@ final class PreflightChecks {
                 long skewMillis = to.clockSkewMillis() - from.clockSkewMillis();
                 if (Math.abs(skewMillis) > MAX_CLOCK_SKEW_MILLIS) {
                     warn(
-                            "The clock of " + to.address() + " of the target is " + formatNumber(Math.abs(skewMillis))
-                                    + " ms "
-                                    + (skewMillis > 0 ? "ahead of" : "behind") + " that of " + from.address()
-                                    + " of the source: keys expire there "
-                                    + (skewMillis > 0 ? "too soon" : "too late"),
-                            "Set the clocks by NTP");
+                            "The clock of target server " + to.address() + " is " + formatNumber(Math.abs(skewMillis))
+                                    + " ms " + (skewMillis > 0 ? "ahead of" : "behind") + " that of source server "
+                                    + from.address() + ": keys will expire "
+                                    + (skewMillis > 0 ? "too soon" : "too late") + " on the target",
+                            "Synchronize the clocks with NTP");
                 }
             }
         }

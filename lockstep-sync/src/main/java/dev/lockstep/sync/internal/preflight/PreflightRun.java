@@ -79,7 +79,8 @@ public final class PreflightRun {
             sources = source.queryEach(source.primaries(), Readiness::readFacts);
             PsyncSupport psyncSupport = probePsync();
             if (psyncSupport.verdict() == PsyncSupport.Verdict.NOT_READY && options.way == Way.AUTO) {
-                throw new RetryLaterException(psyncSupport.reason() + ". If that stays, choose the way with --way");
+                throw new RetryLaterException(psyncSupport.reason()
+                        + ". If this persists, choose the copy method with --way");
             }
             return psyncSupport;
         });
@@ -87,7 +88,7 @@ public final class PreflightRun {
 
     PsyncSupport probePsync() throws InterruptedException {
         if (options.way == Way.KEY_BY_KEY) {
-            return new PsyncSupport(PsyncSupport.Verdict.UNKNOWN, "it was not asked");
+            return new PsyncSupport(PsyncSupport.Verdict.UNKNOWN, "PSYNC support was not checked");
         }
         return PsyncSupport.probe(source, source.shardsWithSlots(), options.psyncName);
     }
@@ -136,11 +137,12 @@ public final class PreflightRun {
                     } catch (TimeoutException e) {
                         Shard shard = target.shardOf(probe.node());
                         if (shard == null || !ShardNodes.primary(shard).reachable()) {
-                            throw new RetryLaterException(probe.node() + " of the target does not answer");
+                            throw new RetryLaterException("Target server " + probe.node() + " is not responding");
                         }
                         if (waits == 0) {
                             LOG.warn(
-                                    "sync waits until {} of the target takes writes. A cut-over pauses them for its --hold",
+                                    "Waiting for target server {} to accept writes. A cut-over pauses writes for the"
+                                            + " duration of its --hold",
                                     probe.node());
                         }
                     }
@@ -195,7 +197,7 @@ public final class PreflightRun {
         try {
             return CheckRetrier.retry(check, isRetryable);
         } catch (RetryLaterException e) {
-            throw new SyncException("A check before the copy failed: " + e.getMessage() + ". Start again", e);
+            throw new SyncException("A preflight check failed: " + e.getMessage() + ". Try again", e);
         }
     }
 
@@ -208,8 +210,8 @@ public final class PreflightRun {
         for (Shard shard : target.shards()) {
             Node primary = shard.primary();
             if (primary != null && primary.runId() != null && sourceRunIds.contains(primary.runId())) {
-                throw new SyncException("The server " + primary.address()
-                        + " of the target belongs to the source too; expected two deployments. Check both URIs");
+                throw new SyncException("Target server " + primary.address()
+                        + " is also part of the source; expected two separate deployments. Check both URIs");
             }
         }
     }
@@ -228,8 +230,8 @@ public final class PreflightRun {
         if (method.isKeywise() && selection.mergesDatabases()) {
             return List.of(new Finding(
                     Weight.FAILS,
-                    "Several databases become one, which needs PSYNC, and this copy is made key by key",
-                    "Choose one of them with --databases, or give each a database of its own"));
+                    "Merging several databases into one requires PSYNC, but this copy is made key by key",
+                    "Select one of them with --databases, or map each to a separate database"));
         }
         for (NodeAddress node : source.primaries()) {
             try (ServerConnection probe = source.probe(node)) {
@@ -240,7 +242,7 @@ public final class PreflightRun {
                 }
             }
         }
-        return List.of(new Finding(Weight.OK, "No two keys of the source become one", ""));
+        return List.of(new Finding(Weight.OK, "The key mapping causes no collisions between source keys", ""));
     }
 
     /** Reports a failure if the target is not the pinned one. Must precede the checks that write a scratch key. */

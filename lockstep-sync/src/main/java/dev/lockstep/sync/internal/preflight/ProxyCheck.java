@@ -34,9 +34,9 @@ final class ProxyCheck {
             watcher.awaitPrimary();
             Node primary = watcher.current().shards().get(0).primary();
             if (primary != null && primary.info() == null) {
-                throw new SyncException(primary.address() + " of the " + side
-                        + " takes commands for data, but not INFO, as a proxy such as twemproxy or Envoy does; expected a"
-                        + " server. Give the address of the server or the cluster behind it");
+                throw new SyncException("The " + side + " server " + primary.address()
+                        + " accepts data commands but not INFO, so it appears to be a proxy such as twemproxy"
+                        + " or Envoy. Specify the address of the server or cluster behind the proxy");
             }
         } catch (TopologyException e) {
             // It is not such a proxy, so the caller reports the original failure.

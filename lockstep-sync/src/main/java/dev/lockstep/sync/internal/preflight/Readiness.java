@@ -30,7 +30,7 @@ final class Readiness {
             throws RetryLaterException {
         if (reply instanceof Reply.Failure failure && CommandProbe.isTransient(failure)) {
             throw new RetryLaterException(
-                    server.node() + " answered " + command.name() + " with: " + failure.text(), failure.code());
+                    server.node() + " rejected " + command.name() + ": " + failure.text(), failure.code());
         }
         return reply;
     }

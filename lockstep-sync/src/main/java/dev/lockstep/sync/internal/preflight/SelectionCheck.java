@@ -29,9 +29,10 @@ public final class SelectionCheck {
         }
         return new Finding(
                 Weight.FAILS,
-                "The target holds a copy of " + (recorded == null ? KeySelection.ALL : recorded) + ", and now that of "
-                        + requested + " was asked for; expected the same, or more patterns of --exclude",
-                "Start with the same databases and patterns, or delete the keys of the target that begin with "
+                "The target contains a copy of " + (recorded == null ? KeySelection.ALL : recorded)
+                        + ", but a copy of " + requested
+                        + " was requested; expected the same selection, or additional --exclude patterns",
+                "Restart with the same databases and patterns, or delete the target's keys that begin with "
                         + requested.metadataKeys().prefix() + " for a new full copy");
     }
 }

@@ -42,30 +42,30 @@ final class SentinelTimeoutCheck {
                 if (downAfterMillis != null && Long.parseLong(downAfterMillis) < MIN_DOWN_AFTER_MILLIS) {
                     throw new OperatorNeededException(
                             "Sentinel " + sentinel.connection().node()
-                                    + " would replace a primary whose writes are paused, since it takes"
-                                    + " one for dead after " + downAfterMillis + " ms; expected at least "
-                                    + MIN_DOWN_AFTER_MILLIS
-                                    + ". Set it on each sentinel first, and back later: SENTINEL SET " + name
-                                    + " down-after-milliseconds 30000. Or stop the writers yourself, with lockstep cut-over --no-pause");
+                                    + " would fail over a primary whose writes are paused, because down-after-milliseconds"
+                                    + " is " + downAfterMillis + "; expected at least " + MIN_DOWN_AFTER_MILLIS
+                                    + ". Raise it on each sentinel first, and restore it afterwards: SENTINEL SET "
+                                    + name
+                                    + " down-after-milliseconds 30000. Or stop the writers yourself, and use lockstep"
+                                    + " cut-over --no-pause");
                 }
             }
         }
         if (!anyAnswered) {
             throw new OperatorNeededException(
-                    "No sentinel of the source has told after how long it would replace a primary whose"
-                            + " writes are paused; expected one that answers SENTINEL MASTER " + name
-                            + ". Look after the sentinels that the source's URI names, and start again");
+                    "No sentinel of the source responded to SENTINEL MASTER " + name
+                            + ", so sync cannot check whether pausing writes would trigger a failover. Check the"
+                            + " sentinels in the source URI, and try again");
         }
     }
 
     private static void onQueryFailed(NodeAddress sentinel, RetryLaterException cause) {
         if (cause.code().isAccessDenied()) {
-            throw new OperatorNeededException("Sentinel " + sentinel
-                    + " does not report after how long it would replace a primary whose writes are"
-                    + " paused: " + cause.getMessage()
-                    + ". Give the source's URI the user and password of the sentinels, and grant that user"
+            throw new OperatorNeededException("Cannot read down-after-milliseconds from sentinel " + sentinel
+                    + " to check whether pausing writes would trigger a failover: " + cause.getMessage()
+                    + ". Add the sentinels' user and password to the source URI, and grant that user"
                     + " +sentinel|master and +sentinel|sentinels");
         }
-        LOG.warn("Sentinel {} was not asked for its down-after-milliseconds: {}", sentinel, cause.getMessage());
+        LOG.warn("Cannot read down-after-milliseconds from sentinel {}: {}", sentinel, cause.getMessage());
     }
 }

@@ -35,8 +35,9 @@ final class TargetProbes {
                 ? List.of()
                 : List.of(new Finding(
                         Weight.FAILS,
-                        "No shard of the target serves the slots " + SlotRange.text(unserved) + "; expected all 16,384",
-                        "Give them to a shard, such as with redis-cli --cluster fix"));
+                        "No shard of the target serves the slots " + SlotRange.text(unserved)
+                                + "; all 16,384 slots must be assigned",
+                        "Assign them to a shard, for example with redis-cli --cluster fix"));
     }
 
     /**
@@ -60,10 +61,10 @@ final class TargetProbes {
                 if (reply instanceof Reply.Failure failure && failure.text().contains("CROSSSLOT")) {
                     return List.of(new Finding(
                             Weight.FAILS,
-                            probe.node()
-                                    + " of the target looks like one server, but refuses a transaction across slots ("
-                                    + failure.text() + "), as a proxy in front of a cluster does",
-                            "Give the cluster's own address with redis-cluster://, or choose --way key-by-key"));
+                            "Target server " + probe.node()
+                                    + " appears to be a proxy in front of a cluster: it reports standalone mode, but"
+                                    + " rejects cross-slot transactions (" + failure.text() + ")",
+                            "Specify the cluster's own address with redis-cluster://, or use --way key-by-key"));
                 }
             }
         }
@@ -89,12 +90,12 @@ final class TargetProbes {
                     ? List.of()
                     : List.of(new Finding(
                             Weight.FAILS,
-                            "The target refuses RESTORE, by which sync writes the values (" + refusal + ")",
-                            "Ask its provider for the command, or choose another target"));
+                            "The target rejects RESTORE, which sync uses to write values (" + refusal + ")",
+                            "Ask your provider to enable the command, or choose another target"));
         } catch (RetryLaterException e) {
             return List.of(Finding.unchecked(
-                    "It could not be found out whether the target takes RESTORE: " + e.getMessage(),
-                    "Ask again later"));
+                    "Cannot determine whether the target accepts RESTORE: " + e.getMessage(),
+                    "Try again later"));
         }
     }
 

@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.rdb.ConvertedValue;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
@@ -108,7 +109,7 @@ final class ValueCompatibilityCheck {
             findings.add(new Finding(
                     Weight.FAILS,
                     "The source has function libraries (" + libraries
-                            + "), and a target before Redis 7.0 has no functions",
+                            + "), but targets older than Redis 7.0 do not support functions",
                     "Remove them at the source with FUNCTION DELETE, or choose a newer target"));
         }
         return findings;
@@ -258,21 +259,23 @@ final class ValueCompatibilityCheck {
         List<Finding> findings = new ArrayList<>(refusals);
         if (refusedCount > MAX_REPORTED_KEYS) {
             findings.add(
-                    new Finding(Weight.FAILS, (refusedCount - MAX_REPORTED_KEYS) + " more keys cannot be copied", ""));
+                    new Finding(Weight.FAILS, CountText.of(refusedCount - MAX_REPORTED_KEYS, "more key")
+                            + " cannot be copied", ""));
         }
         firstKeyByWarning.forEach((warning, key) ->
-                findings.add(new Finding(Weight.WARNING, warning + ". One of them is the " + key, "")));
+                findings.add(new Finding(Weight.WARNING, warning + ". One affected key is the " + key, "")));
         if (!scanErrors.isEmpty()) {
             findings.add(
                     Finding.unchecked(
-                            "sync could not look for values that the target cannot hold: " + scanErrors.get(0),
-                            "It needs +scan +type +memory|usage +dump at the source for that. The copy itself checks every value"));
+                            "Cannot check for values that the target does not support: " + scanErrors.get(0),
+                            "This check requires +scan +type +memory|usage +dump on the source. The copy itself"
+                                    + " checks every value"));
         }
         if (isIncomplete || skippedKeys > 0) {
             findings.add(Finding.unchecked(
-                    "sync only sampled the values: it went over " + scannedKeys + " of " + totalKeys
-                            + " keys, and left " + skippedKeys + " of these unread for their size",
-                    "The copy itself checks every value of the snapshot before it writes one"));
+                    "Only a sample of the values was checked: scanned " + scannedKeys + " of " + totalKeys
+                            + " keys, and skipped " + skippedKeys + " of these as too large",
+                    "The copy itself checks every value in the snapshot before it writes any"));
         }
         if ((isIncomplete || skippedKeys > 0 || !scanErrors.isEmpty())
                 && keysWithExpiringFields > 0
@@ -281,12 +284,12 @@ final class ValueCompatibilityCheck {
             boolean isCertain = selection.filter().isAll() && !allowedLosses.contains(Loss.MEMBER_EXPIRY);
             findings.add(new Finding(
                     isCertain ? Weight.FAILS : Weight.WARNING,
-                    "INFO of the source counts " + keysWithExpiringFields
-                            + " values with fields that expire, which the target cannot hold",
+                    "The source reports " + CountText.of(keysWithExpiringFields, "hash key")
+                            + " with field TTLs (INFO), which the target does not support",
                     "Accept the loss with --lose field-expiry, or leave the keys out with --exclude"));
         }
         if (findings.isEmpty()) {
-            findings.add(new Finding(Weight.OK, "The source has no value now that the target cannot hold", ""));
+            findings.add(new Finding(Weight.OK, "The source currently has no values that the target does not support", ""));
         }
         return findings;
     }

@@ -73,8 +73,9 @@ final class CopyProcesses implements AutoCloseable {
         long startNanos = nanoClock.getAsLong();
         progress.accept(
                 !isAnyRunning()
-                        ? "No sync is running, so it is not known whether the source still takes writes."
-                        : "Asking sync whether it reaches the source. If it has died or hangs, this takes up to 10 s ...");
+                        ? "No sync is running, so it is unknown whether the source still accepts writes."
+                        : "Checking whether sync can reach the source. If sync has crashed or hangs, this takes"
+                                + " up to 10 s ...");
         long answeredNanos = startNanos;
         long heardNanos = startNanos;
         while (true) {
@@ -117,7 +118,7 @@ final class CopyProcesses implements AutoCloseable {
                 lastReportNanos = nanoClock.getAsLong();
                 progress.accept(String.format(
                         Locale.ROOT,
-                        "Waiting until sync has applied its spool: %,d bytes are left ...",
+                        "Waiting for sync to apply the writes buffered in its spool: %,d bytes left ...",
                         unappliedBytes()));
             }
             Thread.sleep(POLL_MILLIS);

@@ -34,28 +34,30 @@ final class PromotionChecks {
                     .callOrError("DEL", primaries.metadataKeys().checkpointKey(primaries.anySlotOf(primary)) + ":none");
             if (deletion instanceof Reply.Failure failure
                     && (failure.is(ErrorCode.MISCONF) || failure.is(ErrorCode.NOREPLICAS))) {
-                refusals.add(server.address() + " of the target refuses writes (" + failure.text()
-                        + "). Remove the cause, and run this again");
+                refusals.add("Target server " + server.address() + " rejects writes (" + failure.text()
+                        + "). Fix the cause, and run this command again");
             } else if (server.number("maxmemory") > 0 && !server.mayEvict() && freeBytes < MIN_FREE_BYTES) {
                 refusals.add(
-                        server.address() + " of the target is out of memory. Raise its maxmemory, and run this again");
+                        "Target server " + server.address()
+                                + " is out of memory. Raise its maxmemory, and run this command again");
             }
         }
         return refusals;
     }
 
     static List<String> refuseLiveSource(CopyProcesses processes) {
-        return List.of("The source is not lost, or only in part: sync still hears from "
+        return List.of("The source is still at least partly reachable: sync is in contact with "
                 + Objects.requireNonNullElse(processes.reachedServer(), "it")
-                + ". If each of its shards has a primary, cut over without --source-lost, which loses no write. Otherwise"
-                + " stop the application's writers, and add --ignore-live-source");
+                + ". If each source shard has a primary, cut over without --source-lost, which loses no"
+                + " writes. Otherwise stop the application's writers, and add --ignore-live-source");
     }
 
     static List<String> refuseSilentProcesses(CopyProcesses processes) {
         return processes.silentProcesses().stream()
-                .map(process -> "The " + process + " holds the target, and does not say whether it reaches the source."
-                        + " It may be a sync of an earlier release, one that takes no orders, or one in another"
-                        + " cut-over. Stop it, or add --ignore-live-source")
+                .map(process -> "The " + process
+                        + " holds the lease on the target, but does not report whether it can reach the source."
+                        + " It may be an older version of sync, one that does not accept control requests, or"
+                        + " one that is in another cut-over. Stop it, or add --ignore-live-source")
                 .toList();
     }
 
@@ -63,17 +65,19 @@ final class PromotionChecks {
         return processes.backlog().bytes() == 0
                 ? List.of()
                 : List.of(
-                        "Sync makes no progress with its spool (" + processes.describeBacklog()
-                                + "). Remove the cause and run this again, or add --accept-incomplete to go without these writes");
+                        "Sync is making no progress applying the writes buffered in its spool ("
+                                + processes.describeBacklog()
+                                + "). Fix the cause and run this command again, or add --accept-incomplete to discard"
+                                + " these writes");
     }
 
     /** @param mayFinish whether a running copy is still applying its spool */
     static String refuseIncomplete(boolean mayFinish) {
         return mayFinish
-                ? "The target has no complete copy yet, but sync may finish it from its spool. Without --dry-run, the"
-                        + " command waits for that"
-                : "The target has no complete copy, so any key may be missing or outdated. To promote it all the same,"
-                        + " add --accept-incomplete";
+                ? "The target has no complete copy yet, but sync may finish it from the data buffered"
+                        + " in its spool. Without --dry-run, the command waits for that"
+                : "The target has no complete copy, so any key may be missing or outdated. To promote"
+                        + " it anyway, add --accept-incomplete";
     }
 
     static List<String> warnings(ServerAccess target, TargetNodes primaries, KeySelection selection)
@@ -81,20 +85,22 @@ final class PromotionChecks {
         List<String> warnings = new ArrayList<>();
         for (TargetNode primary : primaries.all()) {
             if ("yes".equals(primary.connection().setting("import-mode"))) {
-                warnings.add(primary.address()
-                        + " of the target has import-mode yes, and removes no expired keys. Set it to no");
+                warnings.add("Target server " + primary.address()
+                        + " has import-mode yes, so it does not remove expired keys. Set import-mode to no");
             }
         }
         if (!selection.toString().equals(KeySelection.ALL.toString())) {
             warnings.add(
-                    "The copy selected or mapped keys (" + selection + "). Give verify the same options, and a copy"
-                            + " back their inverse, or it deletes the source's other keys");
+                    "The copy selected or mapped keys (" + selection
+                            + "). Use the same options for verify, and the inverse options when copying back;"
+                            + " otherwise the reverse copy deletes the source's other keys");
         }
         target.shardsWithSlots().stream()
                 .flatMap(shard -> shard.replicas().stream())
                 .filter(replica -> replica.promotable() && !ReplicaWait.canAcknowledge(replica))
-                .forEach(replica -> warnings.add("The replica " + replica.address() + " of the target is not connected,"
-                        + " and gets the mark only when it returns. Keep it from becoming a primary before that"));
+                .forEach(replica -> warnings.add("The target's replica " + replica.address()
+                        + " is not connected, and will receive the promotion marker only when it reconnects. Do"
+                        + " not let it become a primary before then"));
         return warnings;
     }
 }

@@ -97,7 +97,7 @@ public final class PromotionRun {
             if (firstFailureNanos == null || nowNanos - attemptNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
                 firstFailureNanos = nowNanos;
             } else if (nowNanos - firstFailureNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
-                throw new SyncException("The target has failed for a minute: " + problem
+                throw new SyncException("The target has been failing for a minute: " + problem
                         + ". Do not switch the application yet. Run the command again");
             }
             if (!problem.equals(lastProblem)) {
@@ -159,7 +159,7 @@ public final class PromotionRun {
                             ? PromotionChecks.refuseLiveSource(processes)
                             : PromotionChecks.refuseSilentProcesses(processes));
         } else if (isSourceAlive && isRefused(inspect(primaries))) { // a drain would abort the arriving snapshot
-            refusals.add("The source still answers, so let sync finish its full copy");
+            refusals.add("The source is still reachable, so let sync finish its full copy");
         }
         if (!refusals.isEmpty() || options.isDryRun()) {
             return refusals;
@@ -211,21 +211,22 @@ public final class PromotionRun {
             List<String> others = CopyRegistry.read(node).otherNames(keys);
             throw new SyncException("The target has no copy" + (keys.isNamed() ? " named '" + keys.name() + "'" : "")
                     + (others.isEmpty()
-                            ? " to promote: it lacks the key " + keys.recordsKey()
-                                    + ". Give the --to and --copy-name that sync was given. If you did, the target has lost or evicted that key"
-                            : " of its own, but the copies " + others + "; choose one with --copy-name"));
+                            ? " to promote: the key " + keys.recordsKey()
+                                    + " does not exist. Use the same --to and --copy-name as for sync. If you did, the"
+                                    + " target has lost or evicted that key"
+                            : " to promote, but it has the copies " + others + "; choose one with --copy-name"));
         }
         StandbyState state = StandbyState.read(node, keys, mark);
         if (state == null) {
             throw new SyncException(
-                    "There is nothing to promote: a cut-over has ended the copy already, at " + mark.time());
+                    "There is nothing to promote: a cut-over already ended the copy at " + mark.time());
         }
         Instant promotedAt = mark.time();
         List<String> warnings = PromotionChecks.warnings(target, primaries, mark.selection());
         List<String> refusals = new ArrayList<>();
         if (state.pending() == Pending.NONE
                 && wallClockMillis.getAsLong() - mark.time().toEpochMilli() > REPEAT_WINDOW.toMillis()) {
-            refusals.add("The target is no standby. It was promoted at " + mark.time()
+            refusals.add("The target is not a standby. It was promoted at " + mark.time()
                     + ", and nothing has been copied to it since");
             promotedAt = null;
         } else if (state.pending() == Pending.NONE) {
@@ -274,7 +275,8 @@ public final class PromotionRun {
 
     private void restoreExpiryTimes(TargetNodes writer, CopyContext context)
             throws RetryLaterException, InterruptedException {
-        progress.accept("The copy was not live, so keys may expire too late. Restoring their expiry times ...");
+        progress.accept("The copy had not reached the live phase, so TTLs may be too long. Restoring the"
+                + " expiry times ...");
         long[] scanned = {0};
         TargetKeyScan scan = new TargetSweep(writer, SlotSets.all(), context.selection())
                 .expiryScan((database, key, millis) -> {
@@ -286,7 +288,7 @@ public final class PromotionRun {
             context.lease().throwIfLost();
             if (nanoClock.getAsLong() - lastReportNanos > REPORT_INTERVAL.toNanos()) {
                 lastReportNanos = nanoClock.getAsLong();
-                progress.accept(String.format(Locale.ROOT, "%,d keys are done ...", scanned[0]));
+                progress.accept(String.format(Locale.ROOT, "%,d keys processed ...", scanned[0]));
             }
         }
     }

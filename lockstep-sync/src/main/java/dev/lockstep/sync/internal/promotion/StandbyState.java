@@ -63,7 +63,7 @@ record StandbyState(List<Shard> shards, Pending pending) {
             ShardRecord held = record;
             String problem = switch (record.phase()) {
                 case COPY -> UNFINISHED;
-                case DIVERGED -> "sync has found that the target differs, and has not copied it again";
+                case DIVERGED -> "sync detected that the target has diverged, and has not copied the data again";
                 case CATCH_UP, BEHIND, LIVE -> "";
             };
             boolean isTimeValid = false;
@@ -153,7 +153,7 @@ record StandbyState(List<Shard> shards, Pending pending) {
         } catch (RuntimeException e) {
             throw new OperatorNeededException(
                     "The target was promoted at " + mark.time() + ", but its key " + keys.promotionKey()
-                            + " cannot be read. Use the release that promoted it",
+                            + " cannot be parsed. Use the version of Lockstep that promoted it",
                     e);
         }
     }

@@ -133,6 +133,6 @@ final class BitmapBody implements PayloadBody {
     }
 
     private static RdbDamageException corruptBitmap() {
-        return new RdbDamageException("a bitmap is not in the portable form of Roaring, or has bits beyond its length");
+        return new RdbDamageException("a bitmap is not in the portable Roaring format, or has bits set beyond its length");
     }
 }

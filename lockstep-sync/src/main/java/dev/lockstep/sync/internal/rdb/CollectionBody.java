@@ -51,8 +51,8 @@ final class CollectionBody implements PayloadBody {
         this.length = counted.length();
         if (usesRedisExpiryEncoding() && maxExpiryMillis > MAX_REDIS_EXPIRY_MILLIS) {
             throw new OperatorNeededException(value.type() + " has an element that expires at " + maxExpiryMillis
-                    + " ms, and Redis takes times up to " + MAX_REDIS_EXPIRY_MILLIS
-                    + ". Give it a time that is sooner, or leave the key out with --exclude.");
+                    + " ms, but the latest expiry time that Redis supports is " + MAX_REDIS_EXPIRY_MILLIS
+                    + ". Set an earlier expiry time, or leave the key out with --exclude.");
         }
     }
 
@@ -121,7 +121,7 @@ final class CollectionBody implements PayloadBody {
 
     private static void writeScore(PayloadOutput out, byte[] text) throws InterruptedException, RetryLaterException {
         if (text.length > MAX_SCORE_LENGTH) {
-            throw new RdbDamageException("a score has " + text.length + " characters");
+            throw new RdbDamageException("invalid sorted set score of length " + text.length);
         }
         switch (new String(text, US_ASCII)) {
             case "inf" -> out.writeByte(254);

@@ -17,8 +17,8 @@ import java.util.stream.Collectors;
 public final class ConvertedValue {
 
     private static final String BLESS_DROPPED_WARNING =
-            "The source has keys that BLESS protects from eviction, and the target has no"
-                    + " such protection. The keys are copied without it";
+            "The source has keys that BLESS protects from eviction, but the target does not"
+                    + " support BLESS. The keys are copied without this protection";
 
     /** Receives the commands that build a value. */
     public interface CommandSink {
@@ -63,8 +63,8 @@ public final class ConvertedValue {
         RestoreEncoding encoding = RestoreEncoding.of(value.type(), target);
         requireAccepted(encoding);
         if (value.attributes().metadata() != null && !target.supports(KeyAttributes.METADATA_SINCE)) {
-            throw new OperatorNeededException(value.type() + " has metadata of a module (byte 243), which only "
-                    + KeyAttributes.METADATA_SINCE.firstRelease() + " and later releases of Redis read; the target is "
+            throw new OperatorNeededException(value.type() + " has module metadata (opcode 243), which requires "
+                    + KeyAttributes.METADATA_SINCE.firstRelease() + " or a later version of Redis; the target is "
                     + target.describe() + ". Leave the key out with --exclude, or choose another target.");
         }
         PayloadBody body = PayloadBody.of(value, encoding.targetType());
@@ -74,7 +74,7 @@ public final class ConvertedValue {
         if (!refused.isEmpty()) {
             throw new OperatorNeededException(value.type() + " has "
                     + refused.stream().map(Loss::description).collect(Collectors.joining(" and "))
-                    + ", which the target cannot hold: it is " + target.describe() + ". Accept the loss with "
+                    + ", which the target does not support: it is " + target.describe() + ". Accept the loss with "
                     + refused.stream()
                             .map(loss -> "--lose " + loss.optionValue())
                             .collect(Collectors.joining(" "))
@@ -234,7 +234,7 @@ public final class ConvertedValue {
                 maxArgumentBytes,
                 commands);
         if (!attributes.isEmpty()) {
-            throw builder.tooLarge("no command of sync can attach its marks (BLESS, or metadata of a module)");
+            throw builder.tooLarge("its attributes (BLESS or module metadata) cannot be set with separate commands");
         }
         try {
             if (targetType.isStream()) {
@@ -247,7 +247,7 @@ public final class ConvertedValue {
                 ConvertedValue groups =
                         new ConvertedValue(value, target, writtenType, StreamBody.withoutMessages(value, writtenType));
                 if (groups.length() > Math.min(maxArgumentBytes, LazyString.MAX_BYTES)) {
-                    throw builder.tooLarge("its groups alone have " + groups.length() + " bytes");
+                    throw builder.tooLarge("its consumer groups alone take " + groups.length() + " bytes");
                 }
                 builder.buildStream(groups.bytes(), targetType.isAtLeast(RdbType.STREAM_2));
             } else {

@@ -37,9 +37,9 @@ public final class DumpPayload {
                 .getLong();
         long computedChecksum = Crc64.update(0, payload, 0, payload.length - Long.BYTES);
         if (storedChecksum != 0 && storedChecksum != computedChecksum) {
-            throw new OperatorNeededException("A payload of " + payload.length + " bytes has the checksum "
-                    + Long.toHexString(storedChecksum) + ", and its bytes give " + Long.toHexString(computedChecksum)
-                    + ": it was damaged on its way");
+            throw new OperatorNeededException("Checksum mismatch in a DUMP payload of " + payload.length
+                    + " bytes (stored " + Long.toHexString(storedChecksum) + ", computed "
+                    + Long.toHexString(computedChecksum) + "): the payload was corrupted in transit");
         }
         if (storedChecksum != 0 && target.supports(sourceFormat)) {
             return payload;
@@ -56,9 +56,9 @@ public final class DumpPayload {
         }
         ConvertedValue conversion = convert(payload, target, allowedLosses);
         if (conversion.length() > Math.max(MAX_CONVERTED_BYTES, payload.length)) {
-            throw new OperatorNeededException("in the form that the target reads the value has " + conversion.length()
-                    + " bytes, and sync rewrites up to " + MAX_CONVERTED_BYTES
-                    + " in memory. Leave the key out with --exclude.");
+            throw new OperatorNeededException("the value is " + conversion.length()
+                    + " bytes in the target's RDB format, but sync can convert at most " + MAX_CONVERTED_BYTES
+                    + " bytes in memory. Leave the key out with --exclude.");
         }
         conversion.warnings().forEach(warnings);
         return readInMemory(payload, conversion::bytes);
@@ -112,10 +112,10 @@ public final class DumpPayload {
         }
         RdbType type = RdbType.of(code, sourceFormat);
         if (type == null) {
-            throw new OperatorNeededException("A payload of the form " + sourceFormat.version() + " ("
-                    + sourceFormat.releases()
-                    + ") begins with " + code + ", which is no type that is known. Leave the key out with --exclude, or"
-                    + " use a version of Lockstep that knows this server");
+            throw new OperatorNeededException("Unknown value type " + code + " in a DUMP payload of RDB version "
+                    + sourceFormat.version() + " (" + sourceFormat.releases()
+                    + "). Leave the key out with --exclude, or use a version of Lockstep that supports this"
+                    + " server");
         }
         int from = (int) window.position();
         return new StoredValue(type, bytes.slice(from, end), end - from, attributes, new HashTemplates(bytes));
@@ -131,10 +131,10 @@ public final class DumpPayload {
             return action.read();
         } catch (IOException | RetryLaterException | RdbDamageException e) {
             throw new OperatorNeededException(
-                    "A payload of " + payload.length + " bytes is damaged: " + e.getMessage(), e);
+                    "A DUMP payload of " + payload.length + " bytes is corrupt: " + e.getMessage(), e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new OperatorNeededException("Interrupted while a payload was rewritten", e);
+            throw new OperatorNeededException("Interrupted while converting a DUMP payload", e);
         }
     }
 

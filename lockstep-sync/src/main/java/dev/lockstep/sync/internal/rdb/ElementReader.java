@@ -103,7 +103,7 @@ final class ElementReader {
 
     private OperatorNeededException noElements() {
         return new OperatorNeededException(
-                "sync cannot take " + value.type() + " apart. Leave the key out with --exclude.");
+                "sync cannot split " + value.type() + " into its elements. Leave the key out with --exclude.");
     }
 
     /** Returns a reader that reads a count, and then runs {@code part} that many times. */
@@ -169,7 +169,8 @@ final class ElementReader {
             receiver.onElement(name, LazyString.of(values.next()), NO_EXPIRY);
         }
         if (values.hasNext()) {
-            throw new RdbDamageException("a hash has more values than the " + names.size() + " names of its template");
+            throw new RdbDamageException("a hash has more values than its template has field names (" + names.size()
+                    + ")");
         }
     }
 

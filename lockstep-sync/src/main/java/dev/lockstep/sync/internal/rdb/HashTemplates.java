@@ -33,9 +33,9 @@ final class HashTemplates {
             window.skipString();
         }
         if (locationById.size() == MAX_TEMPLATES) {
-            throw new OperatorNeededException("The snapshot has more than the " + MAX_TEMPLATES
-                    + " templates of hashes that sync keeps track of. Set hash-min-template-entries to 0 at the source,"
-                    + " and write the hashes anew");
+            throw new OperatorNeededException("The snapshot has more than " + MAX_TEMPLATES
+                    + " hash templates, the maximum that sync supports. Set hash-min-template-entries to 0"
+                    + " on the source, and rewrite the hashes");
         }
         locationById.put(id, new Location(from, window.position(), nameCount));
     }
@@ -62,7 +62,7 @@ final class HashTemplates {
     private Location location(long id) {
         Location location = locationById.get(id);
         if (location == null) {
-            throw new RdbDamageException("a hash refers to the template " + id + ", which did not come before it");
+            throw new RdbDamageException("a hash refers to undefined template " + id);
         }
         return location;
     }

@@ -75,9 +75,9 @@ sealed interface LazyString {
                     return string.copy();
                 }
             }
-            throw new OperatorNeededException("one part of the value has more than the " + (MAX_BYTES >> 20)
-                    + " MB that sync unpacks at once. Leave the key out with --exclude, or copy to a server that takes"
-                    + " the value as it is.");
+            throw new OperatorNeededException("part of the value exceeds the " + (MAX_BYTES >> 20)
+                    + " MB that sync can decompress at once. Leave the key out with --exclude, or copy to a"
+                    + " server that accepts the value without conversion.");
         }
     }
 }

@@ -6,18 +6,18 @@ import java.util.Locale;
 /** A part of a value that an older target cannot hold. A copy stops at it, unless the user has allowed the loss with {@code --lose}. */
 public enum Loss {
     /** Fields of a hash no longer expire. */
-    FIELD_EXPIRY("fields that expire", "The source removes them only for as long as sync runs; after that they stay"),
+    FIELD_EXPIRY("fields that expire", "They expire on the target only while sync is running; after that they persist"),
     /** Members of a set no longer expire. */
-    MEMBER_EXPIRY("members that expire", "The source removes them only for as long as sync runs; after that they stay"),
+    MEMBER_EXPIRY("members that expire", "They expire on the target only while sync is running; after that they persist"),
     /** Entries of a stream that a consumer released with XNACK. */
     RELEASED_ENTRIES(
             "pending entries that XNACK released",
-            "They stay pending, for the consumer " + Loss.STAND_IN_CONSUMER
-                    + " or for the one that released them, until XAUTOCLAIM or XCLAIM takes them"),
+            "They remain pending, for the consumer " + Loss.STAND_IN_CONSUMER
+                    + " or for the consumer that released them, until claimed with XAUTOCLAIM or XCLAIM"),
     /** The IDs with which XADD … IDMP detects a duplicate message. */
     DUPLICATE_IDS(
-            "IDs with which XADD IDMP detects duplicates",
-            "The target adds a message again if its producer repeats it");
+            "deduplication IDs of XADD IDMP",
+            "The target will add a duplicate entry if a producer resends a message");
 
     /** Gets the entries that XNACK released: older servers know no pending entry without a consumer, and Valkey refuses one. */
     public static final String STAND_IN_CONSUMER = "lockstep-released";
@@ -37,8 +37,8 @@ public enum Loss {
 
     /** Says that the loss happened. It names no key, so that it is shown once. */
     public String warning() {
-        return "The source has " + description + ", which the target cannot hold (--lose " + optionValue() + "). "
-                + effect;
+        return "The source has " + description + ", which the target does not support (--lose " + optionValue()
+                + "). " + effect;
     }
 
     /** The value that {@code --lose} takes. */
@@ -53,7 +53,7 @@ public enum Loss {
                 return loss;
             }
         }
-        throw new IllegalArgumentException("'" + optionValue + "' names no loss; expected one of "
+        throw new IllegalArgumentException("Invalid value '" + optionValue + "' for --lose: expected one of "
                 + Arrays.stream(values()).map(Loss::optionValue).toList());
     }
 }

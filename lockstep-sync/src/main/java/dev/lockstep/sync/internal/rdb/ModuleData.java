@@ -49,8 +49,8 @@ public final class ModuleData {
             } else if (kind == 5) {
                 window.skipString();
             } else {
-                throw new RdbDamageException("at byte " + position + " a module's data cannot have a part of the kind "
-                        + Long.toUnsignedString(kind));
+                throw new RdbDamageException("unknown opcode " + Long.toUnsignedString(kind)
+                        + " in module data at byte " + position);
             }
         }
     }
@@ -68,14 +68,15 @@ public final class ModuleData {
     public static String notCopiedWarning(String type) {
         return switch (type) {
             case INDEXES ->
-                "The source has search indexes (module type ft_index0), which are not copied. Create the same ones at the"
-                        + " target with FT.CREATE. The keys that they index are copied";
+                "The source has search indexes (module type ft_index0), which are not copied. Create"
+                        + " the same indexes on the target with FT.CREATE. The indexed keys are copied";
             case DICTIONARIES ->
-                "The source has dictionaries for spell checks (module type scdtype00), which are not copied. Fill the same"
-                        + " ones at the target with FT.DICTADD";
+                "The source has spell check dictionaries (module type scdtype00), which are not"
+                        + " copied. Recreate them on the target with FT.DICTADD";
             default ->
-                "The source has data of the module type " + type + " beside its keys, which are not copied. Set the"
-                        + " module up at the target as it is at the source. Its keys are copied";
+                "The source has auxiliary data of module type " + type
+                        + ", which is not copied. Configure the module on the target as on the source. The"
+                        + " module's keys are copied";
         };
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.rdb;
 
+import dev.lockstep.sync.internal.key.CountText;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
@@ -87,7 +88,7 @@ abstract class PackedCursor {
     }
 
     final RdbDamageException corruption() {
-        return new RdbDamageException("the " + data.length + " bytes of " + description + " are not one");
+        return new RdbDamageException(description + " of " + CountText.of(data.length, "byte") + " is malformed");
     }
 
     /**

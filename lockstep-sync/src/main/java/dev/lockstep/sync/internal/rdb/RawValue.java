@@ -148,7 +148,7 @@ public final class RawValue {
     private void requireInMemory(RestoreEncoding encoding) {
         if (!inWindow || !isRestorableAsIs(encoding)) {
             throw new IllegalStateException(
-                    "A value of " + length() + " bytes is not at hand as " + encoding.targetType());
+                    "A value of " + length() + " bytes is not available as " + encoding.targetType());
         }
     }
 

@@ -14,8 +14,9 @@ public final class RdbDamageException extends RuntimeException {
     OperatorNeededException withLocation(String location) {
         String reason = getMessage() + ", " + location;
         return new OperatorNeededException(
-                "The snapshot is cut short or damaged: " + reason + ". Start the copy again; if it ends"
-                        + " at the same place, check the source's snapshot with redis-check-rdb.",
+                "The snapshot is truncated or corrupt: " + reason
+                        + ". Restart the copy; if it fails at the same position, check the source's snapshot"
+                        + " with redis-check-rdb.",
                 reason,
                 this);
     }

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.rdb;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.topology.internal.ServerVersion;
 import org.jspecify.annotations.Nullable;
@@ -33,15 +34,15 @@ public record RdbFormat(int version) {
         String magic = new String(data, from, MAGIC_BYTES, ISO_8859_1);
         if (magic.startsWith("VCS")) {
             throw new OperatorNeededException(
-                    "The snapshot begins with 'VCS': it is a packed file of Valkey 9.2 or later;"
-                            + " expected REDIS or VALKEY and a version. sync cannot unpack it: have the source write its"
-                            + " snapshot without compressing the whole file.");
+                    "The snapshot begins with 'VCS', so it is a compressed file of Valkey 9.2 or later;"
+                            + " expected REDIS or VALKEY and a version. sync cannot decompress it: disable"
+                            + " whole-file snapshot compression on the source.");
         }
         if (!magic.matches("REDIS[0-9]{4}|VALKEY[0-9]{3}")) {
             String message = "The snapshot begins with '" + KeyText.abbreviate(data, from, MAGIC_BYTES)
                     + "'; expected REDIS or VALKEY and a version.";
             throw new OperatorNeededException(
-                    message + " What arrived is not a snapshot: check the source's address.", message, null);
+                    message + " The received data is not an RDB snapshot: check the source's address.", message, null);
         }
         int version = Integer.parseInt(magic.replaceAll("[A-Z]", ""));
         // A later version may hold only known types. If not, the copy stops at the unknown type, and names it.
@@ -49,8 +50,9 @@ public record RdbFormat(int version) {
                 ? version >= 1 && version < FIRST_VALKEY_VERSION
                 : version >= FIRST_VALKEY_VERSION;
         if (!isValid) {
-            throw new OperatorNeededException("The snapshot is of the form " + magic
-                    + "; expected REDIS0001 to REDIS0079, or VALKEY080 and later. Nothing of it was copied");
+            throw new OperatorNeededException("Unsupported RDB version " + magic
+                    + "; expected REDIS0001 to REDIS0079, or VALKEY080 and later. Nothing was copied from"
+                    + " this snapshot");
         }
         return new RdbFormat(version);
     }
@@ -59,8 +61,9 @@ public record RdbFormat(int version) {
     public static RdbFormat ofPayload(byte[] payload) {
         int footerOffset = payload.length - RestorePayload.FOOTER_BYTES;
         if (footerOffset < 0) {
-            throw new OperatorNeededException("A payload of " + payload.length + " bytes has no room for the "
-                    + RestorePayload.FOOTER_BYTES + " that tell its version");
+            throw new OperatorNeededException("A DUMP payload of " + CountText.of(payload.length, "byte")
+                    + " is too short to contain the " + RestorePayload.FOOTER_BYTES
+                    + "-byte version and checksum footer");
         }
         return new RdbFormat((payload[footerOffset] & 0xff) | (payload[footerOffset + 1] & 0xff) << 8);
     }
@@ -89,7 +92,7 @@ public record RdbFormat(int version) {
 
     /** Its releases and its number, for messages. */
     String describe() {
-        return releases() + " (form " + version + ")";
+        return releases() + " (RDB version " + version + ")";
     }
 
     /** The releases that write this version, for messages. */
@@ -121,7 +124,7 @@ public record RdbFormat(int version) {
             case 81 -> "Valkey 9.2";
             case 82 -> "Valkey 10";
             default ->
-                version < 7 ? "a Redis before 3.2" : isValkey() ? "a Valkey later than 10" : "a Redis later than 8.12";
+                version < 7 ? "Redis older than 3.2" : isValkey() ? "Valkey newer than 10" : "Redis newer than 8.12";
         };
     }
 }

@@ -183,7 +183,8 @@ public final class RdbSplitter {
             long first = window.readCount();
             long last = window.readCount();
             if (first > last || last >= KeySlot.COUNT) {
-                throw new RdbDamageException("the import at byte " + position + " has the slots " + first + "-" + last);
+                throw new RdbDamageException("invalid slot range " + first + "-" + last
+                        + " in the slot import at byte " + position);
             }
             slots.set((int) first, (int) last + 1);
         }
@@ -200,10 +201,10 @@ public final class RdbSplitter {
                 location = "before the key '" + KeyText.abbreviate(key.data(), key.from(), key.length())
                         + "' (database " + db + ")";
             } catch (RdbDamageException e) {
-                location += " and before one that cannot be read";
+                location += " and before an unreadable key";
             }
         }
-        String detail = "byte " + position + ", " + location + ": there stands " + explanation;
+        String detail = "byte " + position + ", " + location + ": found " + explanation;
         return new OperatorNeededException("The snapshot cannot be copied beyond " + detail, "at " + detail, null);
     }
 
@@ -212,8 +213,8 @@ public final class RdbSplitter {
         window.pin();
         window.skipString(maxKeyBytes);
         if (!key.readCopy(window.data(), window.pinnedIndex(), window.index(), maxKeyBytes)) {
-            throw new RdbDamageException("at byte " + position + " a key begins that has more than the " + maxKeyBytes
-                    + " bytes that are taken");
+            throw new RdbDamageException("the key name at byte " + position + " exceeds the limit of " + maxKeyBytes
+                    + " bytes");
         }
         keySeen = true;
     }
@@ -221,7 +222,7 @@ public final class RdbSplitter {
     private void selectDb() throws IOException, InterruptedException {
         long number = window.readCount();
         if (number > Integer.MAX_VALUE) {
-            throw new RdbDamageException("before byte " + window.position() + " the database " + number + " is chosen");
+            throw new RdbDamageException("invalid database number " + number + " before byte " + window.position());
         }
         db = (int) number;
     }
@@ -230,7 +231,7 @@ public final class RdbSplitter {
         long slot = window.readCount();
         skipKeyCounts();
         if (slot >= KeySlot.COUNT) {
-            throw new RdbDamageException("before byte " + window.position() + " the slot " + slot + " begins");
+            throw new RdbDamageException("invalid slot number " + slot + " before byte " + window.position());
         }
     }
 
@@ -272,12 +273,12 @@ public final class RdbSplitter {
         long stored = window.readLongLE();
         if (verifiesChecksum && stored != 0 && stored != computed) {
             RdbDamageException damage =
-                    new RdbDamageException("the checksum at its end does not match, so any value may be wrong");
+                    new RdbDamageException("the checksum at the end of the file does not match, so any value may be corrupt");
             throw new OperatorNeededException(
-                    "The snapshot's checksum at byte " + position + " is " + Long.toHexString(stored)
-                            + ", but the bytes before it give " + Long.toHexString(computed)
-                            + ": they were damaged on their way or on"
-                            + " disk. What was copied of them cannot be trusted; start the copy again.",
+                    "Snapshot checksum mismatch at byte " + position + " (stored " + Long.toHexString(stored)
+                            + ", computed " + Long.toHexString(computed)
+                            + "): the data was corrupted in transit or on disk. The data copied from it cannot be"
+                            + " trusted; restart the copy.",
                     damage.getMessage() + ", " + describePosition(),
                     damage);
         }

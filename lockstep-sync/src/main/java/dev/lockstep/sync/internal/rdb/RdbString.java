@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.rdb;
 
+import dev.lockstep.sync.internal.key.CountText;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -60,7 +61,7 @@ public final class RdbString {
             return decompress(buffer, offset + 1, end, maxBytes);
         }
         if (first > COMPRESSED) {
-            throw new IllegalArgumentException("No string begins with the byte " + first);
+            throw new IllegalArgumentException("Invalid RDB string encoding: first byte is " + first);
         }
         // The top two bits 11 mark a string that is stored as an integer.
         if (first >>> 6 == 3) {
@@ -128,7 +129,8 @@ public final class RdbString {
             }
         }
         length = 0;
-        throw new RdbDamageException("a compressed string does not give the " + plainLength + " bytes that it says");
+        throw new RdbDamageException("a compressed string does not decompress to its declared length of "
+                + CountText.of(plainLength, "byte"));
     }
 
     private void reserve(int bytes) {

@@ -51,7 +51,8 @@ final class RdbWindow {
     /** @param computesChecksum whether the checksum of all bytes is wanted */
     RdbWindow(SnapshotBytes snapshot, int size, boolean computesChecksum) {
         if (size < MIN_BYTES) {
-            throw new IllegalArgumentException("A window has " + MIN_BYTES + " bytes at least; got " + size);
+            throw new IllegalArgumentException("The window size must be at least " + MIN_BYTES + " bytes, but was "
+                    + size);
         }
         this.snapshot = snapshot;
         this.maxBytes = size;
@@ -140,7 +141,7 @@ final class RdbWindow {
             return view.getLong(cursor - 8);
         }
         cursor--;
-        throw corruption("a length cannot begin with the byte " + first);
+        throw corruption("invalid length encoding " + first);
     }
 
     /** Reads a length-encoded number that must not be negative. */
@@ -150,7 +151,7 @@ final class RdbWindow {
 
     private long requireNonNegative(long number) {
         if (number < 0) {
-            throw corruption("a length or count is " + Long.toUnsignedString(number) + ", more than there can be");
+            throw corruption("length or count " + Long.toUnsignedString(number) + " is out of range");
         }
         return number;
     }
@@ -190,14 +191,14 @@ final class RdbWindow {
             }
             default -> {
                 cursor--;
-                throw corruption("a string cannot begin with the byte " + first);
+                throw corruption("invalid string encoding " + first);
             }
         }
     }
 
     private long bounded(long length, long maxLength) {
         if (length > maxLength) {
-            throw corruption("a string of " + length + " bytes begins where up to " + maxLength + " are taken");
+            throw corruption("string length " + length + " exceeds the limit of " + maxLength + " bytes");
         }
         return length;
     }
@@ -215,10 +216,11 @@ final class RdbWindow {
             int read = snapshot.read(base + limit, view);
             view.clear();
             if (read < 0) {
-                throw new RdbDamageException("the snapshot ends at byte " + (base + limit));
+                throw new RdbDamageException("unexpected end of the snapshot at byte " + (base + limit));
             }
             if (read == 0) {
-                throw new IllegalStateException("A snapshot gave no byte and not its end at " + (base + limit));
+                throw new IllegalStateException("Snapshot read returned neither data nor end of file at byte "
+                        + (base + limit));
             }
             limit += read;
         }
@@ -255,6 +257,6 @@ final class RdbWindow {
     }
 
     private RdbDamageException corruption(String problem) {
-        return new RdbDamageException("at byte " + position() + " " + problem);
+        return new RdbDamageException(problem + " at byte " + position());
     }
 }

@@ -26,8 +26,8 @@ public record RestoreEncoding(
             }
         }
         String needed = type.since().isValkey()
-                ? "only " + type.since().firstRelease() + " and later releases read it"
-                : "it needs " + type.since().firstRelease() + " or a later release"
+                ? "it requires " + type.since().firstRelease() + " or a later version"
+                : "it requires " + type.since().firstRelease() + " or a later version"
                         + (target.isValkey() ? " of Redis, not Valkey" : "");
         return new RestoreEncoding(
                 type, 0, type + " cannot be restored: " + needed + "; the target is " + target.describe() + ".");

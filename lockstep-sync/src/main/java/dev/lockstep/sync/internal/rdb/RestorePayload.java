@@ -87,7 +87,8 @@ public final class RestorePayload {
     public boolean writeChunk(ByteBuf out, int maxBytes) throws IOException, InterruptedException {
         if (maxBytes < 1 || out.nioBufferCount() != 1) {
             throw new IllegalArgumentException(
-                    "Expected room for 1 byte or more in one piece, got " + maxBytes + " in " + out.nioBufferCount());
+                    "Expected a single contiguous buffer with at least 1 writable byte, but maxBytes=" + maxBytes
+                            + " and nioBufferCount=" + out.nioBufferCount());
         }
         if (done) {
             return false;
@@ -114,8 +115,8 @@ public final class RestorePayload {
         int read = snapshot.read(position, destination);
         if (read < 1) {
             throw new OperatorNeededException(
-                    "The snapshot ends at byte " + position + ", in a value that was seen to reach to byte " + to
-                            + ". It was cut short after it had been read: start the copy again.");
+                    "The snapshot ends at byte " + position + ", inside a value that previously extended to byte "
+                            + to + ". It was truncated after it was first read: restart the copy.");
         }
         crc = Crc64.update(crc, filled.limit(filled.position() + read));
         out.writerIndex(out.writerIndex() + read);

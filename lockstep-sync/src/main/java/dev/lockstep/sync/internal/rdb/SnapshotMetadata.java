@@ -74,7 +74,7 @@ public final class SnapshotMetadata {
     /** Its RDB format; known once the first item was read. */
     public RdbFormat format() {
         if (format == null) {
-            throw new IllegalStateException("Nothing of the snapshot has been read yet");
+            throw new IllegalStateException("The snapshot header has not been read yet");
         }
         return format;
     }
@@ -99,7 +99,8 @@ public final class SnapshotMetadata {
             return value == null ? otherwise : Long.parseLong(value);
         } catch (NumberFormatException e) {
             throw new OperatorNeededException(
-                    "The snapshot's note '" + name + "' is '" + value + "'; expected a number", e);
+                    "Invalid value '" + value + "' for the snapshot's auxiliary field '" + name
+                            + "': expected a number", e);
         }
     }
 }

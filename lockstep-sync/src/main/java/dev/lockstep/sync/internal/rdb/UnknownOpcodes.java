@@ -4,30 +4,33 @@ package dev.lockstep.sync.internal.rdb;
 final class UnknownOpcodes {
 
     private static final String UPGRADE =
-            "Upgrade the source to the release, or delete what was made before it, and start the copy again.";
+            "Upgrade the source to a stable version, or delete the data written by the release"
+                    + " candidate, and restart the copy.";
 
     private UnknownOpcodes() {}
 
     static String explain(int code, RdbFormat format) {
         return switch (code) {
-            case 6 -> "type byte 6, a module's value as release candidates of Redis 4.0 wrote it. " + UPGRADE;
+            case 6 -> "type byte 6, a module value written by a release candidate of Redis 4.0. " + UPGRADE;
             case 22, 23 ->
                 format.isValkey()
                         ? unknown(code, format)
-                        : "type byte " + code + ", a hash with field TTLs as release candidates of Redis 7.4 wrote it. "
-                                + UPGRADE;
+                        : "type byte " + code
+                                + ", a hash with field TTLs written by a release candidate of Redis 7.4. " + UPGRADE;
             case 242 ->
                 format.isValkey()
-                        ? "byte 242, a command within the snapshot. Valkey 9.2 sends these only to a replica that asks for"
-                                + " them, and sync does not ask. Connect to the source without a proxy in between."
+                        ? "byte 242, a command embedded in the snapshot. Valkey 9.2 sends these only to"
+                                + " replicas that request them, which sync does not. Connect to the source directly,"
+                                + " without a proxy."
                         : unknown(code, format);
-            case 246 -> "byte 246, a function library as release candidates of Redis 7.0 wrote it. " + UPGRADE;
+            case 246 -> "byte 246, a function library written by a release candidate of Redis 7.0. " + UPGRADE;
             default -> unknown(code, format);
         };
     }
 
     private static String unknown(int code, RdbFormat format) {
-        return (code < 240 ? "type byte " : "byte ") + code + ", which is unknown in snapshots of " + format.releases()
-                + ". Its length is unknown too, so nothing behind it can be read. Use a version of Lockstep that knows it.";
+        return (code < 240 ? "type byte " : "byte ") + code + ", which is unknown in snapshots of "
+                + format.releases()
+                + ". The rest of the snapshot cannot be parsed. Use a version of Lockstep that supports it.";
     }
 }

@@ -84,7 +84,7 @@ final class ValueCommands {
             case SORTED_SET -> "ZADD";
             case HASH -> "HSET";
             case STRING -> throw tooLarge("APPEND has the same limit");
-            case STREAM, OTHER -> throw tooLarge("sync cannot build this type by commands");
+            case STREAM, OTHER -> throw tooLarge("sync cannot write this type with individual commands");
         };
     }
 
@@ -102,7 +102,7 @@ final class ValueCommands {
             ByteBuffer first =
                     ByteBuffer.wrap(LazyString.read(window, value.bytes()).bytes());
             if (first.capacity() != 2 * Long.BYTES) {
-                throw new RdbDamageException("an ID of a stream has " + first.capacity() + " bytes");
+                throw new RdbDamageException("invalid stream ID of length " + first.capacity());
             }
             addStreamNode(
                     first.getLong(),
@@ -159,7 +159,7 @@ final class ValueCommands {
 
     private void addArgument(byte[] argument) {
         if (argument.length > maxArgumentBytes) {
-            throw tooLarge("one of its elements alone has " + argument.length + " bytes");
+            throw tooLarge("a single element is " + argument.length + " bytes long");
         }
         pendingArguments.add(argument);
         pendingBytes += argument.length;
@@ -180,10 +180,10 @@ final class ValueCommands {
     }
 
     OperatorNeededException tooLarge(String reason) {
-        return new OperatorNeededException(value.type() + " needs a payload of more than the " + maxArgumentBytes
-                + " bytes that the target takes, and " + reason
-                + ". Raise proto-max-bulk-len and client-query-buffer-limit at the target and grant +config|get there, or"
-                + " leave the key out with --exclude.");
+        return new OperatorNeededException(value.type() + " exceeds the target's payload limit of " + maxArgumentBytes
+                + " bytes, and " + reason
+                + ". Raise proto-max-bulk-len and client-query-buffer-limit on the target and grant"
+                + " +config|get there, or leave the key out with --exclude.");
     }
 
     private static byte[] id(long millis, long sequence) {

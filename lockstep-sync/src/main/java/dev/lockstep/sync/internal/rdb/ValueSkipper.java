@@ -108,7 +108,7 @@ final class ValueSkipper {
                 window.skipString();
             } else {
                 throw new RdbDamageException(
-                        "before byte " + window.position() + " an array has an element of the kind " + tag);
+                        "unknown array element type " + tag + " before byte " + window.position());
             }
         }
     }
@@ -128,7 +128,8 @@ final class ValueSkipper {
             }
             return count;
         } else if (form != 1) {
-            throw new RdbDamageException("before byte " + window.position() + " a template has the form " + form);
+            throw new RdbDamageException("unknown hash template encoding " + form + " before byte "
+                    + window.position());
         }
         long count = window.readCount();
         skipStrings(count);

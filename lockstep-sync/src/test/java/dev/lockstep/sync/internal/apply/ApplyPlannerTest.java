@@ -53,10 +53,10 @@ class ApplyPlannerTest {
         TargetCapabilities withoutArrays = new TargetCapabilities(false, 16, Set.of(ReplicatedCommand.ARSET));
 
         assertThatThrownBy(() -> plan(planner(withoutArrays), unit(0, RespCommand.of("ARSET", "a", "0", "v"))))
-                .hasMessageEndingWith("a pattern for the key. The copy then resumes from this offset")
+                .hasMessageEndingWith("pattern that matches the key. The copy then resumes from this offset")
                 .isInstanceOfSatisfying(
                         OperatorNeededException.class,
-                        e -> assertThat(e.reason()).endsWith("a pattern for the key"));
+                        e -> assertThat(e.reason()).endsWith("pattern that matches the key"));
     }
 
     @Test
@@ -109,7 +109,7 @@ class ApplyPlannerTest {
     void aDatabaseThatTheTargetLacksIsRefused() {
         assertThatThrownBy(() -> plan(planner(ONE), unit(16, RespCommand.of("INCR", "a"))))
                 .isInstanceOf(OperatorNeededException.class)
-                .hasMessageContainingAll("database 16", "the target has 16");
+                .hasMessageContainingAll("database 16", "the target has only 16 databases");
         assertThatThrownBy(() -> plan(planner(CLUSTER), unit(1, RespCommand.of("INCR", "a"))))
                 .hasMessageContaining("database 0 only");
     }

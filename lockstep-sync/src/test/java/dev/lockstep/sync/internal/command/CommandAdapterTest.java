@@ -153,7 +153,7 @@ class CommandAdapterTest {
     @Test
     void aListThatIsTooShortIsRefused() {
         assertThat(decide(target(SINCE_7_4, 10, Set.of()), "SADDEX k MEMBERS 2 m"))
-                .startsWith("SADDEX with 5 words is not as it is known");
+                .startsWith("SADDEX has unexpected arguments (argc=5)");
     }
 
     @Test

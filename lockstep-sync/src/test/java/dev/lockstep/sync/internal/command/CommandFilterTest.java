@@ -114,7 +114,7 @@ class CommandFilterTest {
     void aStopNamesTheCommandAndTheKeyEscaped() {
         CommandFilter.Result left = CommandFilter.filter(RespCommand.of("RENAME", "out", "in\n"), 0, SOME);
         assertThat(left.refusalReason())
-                .startsWith("RENAME makes the key 'in\\x0a', which is copied, from keys that are not copied");
+                .startsWith("RENAME derives the selected key 'in\\x0a' from keys that are not copied");
     }
 
     @Test

@@ -219,7 +219,7 @@ class CommandStreamTest {
         String sound = command("SET", "secret", "secret");
         assertThatThrownBy(() -> units(sound + bytes, 100))
                 .isInstanceOf(OperatorNeededException.class)
-                .hasMessageMatching("(?s)Offset 1\\d{3} of the replication stream has .*; expected .*")
+                .hasMessageMatching("(?s)Invalid replication stream at offset 1\\d{3}: found .*; expected .*")
                 .hasMessageNotContaining("secret");
     }
 
@@ -255,7 +255,7 @@ class CommandStreamTest {
                 assertThat(units).isEqualTo(units(damaged, 100, false));
             } catch (OperatorNeededException e) {
                 refused++;
-                assertThat(e).hasMessageContaining("of the replication stream has");
+                assertThat(e).hasMessageFindingMatch("replication stream (contains an error reply )?at offset");
             }
         }
         assertThat(refused).isBetween(1000, 19_000);

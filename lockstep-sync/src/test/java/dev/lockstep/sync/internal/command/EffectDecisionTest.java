@@ -166,10 +166,11 @@ class EffectDecisionTest {
         assertThat(text(decide("MOVE k 15", WHOLE))).isEqualTo("MOVE k 15");
         assertThat(text(decide("COPY a b REPLACE DB 1", WHOLE))).isEqualTo("COPY a b DB 1 REPLACE");
         assertThat(text(EffectDecision.of(words("COPY a b DB 1"), 1, WHOLE, 0))).isEqualTo("COPY a b REPLACE");
-        assertThat(text(decide("SWAPDB 0 16", WHOLE))).startsWith("refused: SWAPDB exchanges the databases 0 and 16");
-        assertThat(text(decide("MOVE k 16", WHOLE))).startsWith("refused: MOVE to database 16, and the target has 16");
+        assertThat(text(decide("SWAPDB 0 16", WHOLE))).startsWith("refused: SWAPDB swaps databases 0 and 16");
+        assertThat(text(decide("MOVE k 16", WHOLE)))
+                .startsWith("refused: MOVE writes to database 16, but the target has only 16 databases");
         assertThat(text(decide("SWAPDB 0 1", SHARDED))).startsWith("refused: SWAPDB");
-        assertThat(text(decide("MOVE k 1", SHARDED))).startsWith("refused: MOVE to database 1");
+        assertThat(text(decide("MOVE k 1", SHARDED))).startsWith("refused: MOVE writes to database 1");
         assertThat(text(decide("COPY k k DB 1", SHARDED))).startsWith("refused: COPY to database 1");
         assertThat(text(decide("COPY a b DB 1", SHARDED))).startsWith("refused: COPY to another database");
         TargetCapabilities both = new TargetCapabilities(true, 16);
@@ -183,13 +184,13 @@ class EffectDecisionTest {
             MSETEX 1 k v                                > SET k v
             HSETEX k FXX FIELDS 2 f v g w               > HSET k f v g w
             HSETEX k KEEPTTL FIELDS 1 f v               > HSET k f v
-            HSETEX k PX 7 FIELDS 1 f v                  > read, or else: the target does not know HSETEX
-            HGETEX k EX 7 FIELDS 1 f                    > read, or else: the target does not know HPEXPIREAT
+            HSETEX k PX 7 FIELDS 1 f v                  > read, or else: the target does not support HSETEX
+            HGETEX k EX 7 FIELDS 1 f                    > read, or else: the target does not support HPEXPIREAT
             HGETDEL k FIELDS 1 f                        > HDEL k f
             XDELEX k IDS 2 1-1 2-1                      > XDEL k 1-1 2-1
-            XDELEX k DELREF IDS 1 1-1                   > read, or else: the target does not know XDELEX
-            XACKDEL k g IDS 1 1-1                       > read, or else: the target does not know XACKDEL
-            VADD k VALUES 1 2 e                         > read, or else: the target does not know VADD
+            XDELEX k DELREF IDS 1 1-1                   > read, or else: the target does not support XDELEX
+            XACKDEL k g IDS 1 1-1                       > read, or else: the target does not support XACKDEL
+            VADD k VALUES 1 2 e                         > read, or else: the target does not support VADD
             """)
     void what_a_target_does_not_know_is_said_in_older_words_if_there_are_some(String command, String effect) {
         Set<ReplicatedCommand> unknown = EnumSet.of(MSETEX, HSETEX, HPEXPIREAT, HPERSIST, XDELEX, XACKDEL, VADD);
@@ -205,51 +206,51 @@ class EffectDecisionTest {
         assertThat(text(decide("HSETEX k PXAT 7 FIELDS 2 f v g w", redis74)))
                 .isEqualTo("HPEXPIREAT k 7 FIELDS 2 f g | HSET k f v g w");
         assertThat(text(decide("HSETEX k KEEPTTL FIELDS 1 f v", redis74)))
-                .isEqualTo("read, or else: the target does not know HSETEX");
+                .isEqualTo("read, or else: the target does not support HSETEX");
     }
 
     @Test
     void what_goes_to_another_database_is_not_read_in_this_one() {
         TargetCapabilities renamed = new TargetCapabilities(false, 16, EnumSet.of(MOVE, COPY));
         assertThat(text(decide("MOVE k 1", renamed)))
-                .startsWith("refused: the target does not know MOVE to another database");
+                .startsWith("refused: the target does not support MOVE to another database");
         assertThat(text(decide("COPY k l DB 1", renamed)))
-                .startsWith("refused: the target does not know COPY to another database")
+                .startsWith("refused: the target does not support COPY to another database")
                 .endsWith("--way key-by-key");
-        assertThat(text(decide("COPY k l", renamed))).isEqualTo("read, or else: the target does not know COPY");
+        assertThat(text(decide("COPY k l", renamed))).isEqualTo("read, or else: the target does not support COPY");
     }
 
     @Test
     void what_is_not_known_here_is_read_at_the_source() {
         assertThat(text(decide("JSON.SET k $ 1", WHOLE)))
-                .startsWith("read, or else: JSON.SET is not a command that is known");
+                .startsWith("read, or else: JSON.SET is not a known replicated command");
         assertThat(text(decide("XGROUP RENAME k g", WHOLE)))
-                .startsWith("read, or else: XGROUP is not a command that is known");
+                .startsWith("read, or else: XGROUP is not a known replicated command");
     }
 
     @ParameterizedTest
     @CsvSource(delimiter = '>', textBlock = """
-            EVAL return 0                               > EVAL was sent as it is
-            SPOP k                                      > SPOP was sent as it is, where servers send SREM
-            XREADGROUP GROUP g c STREAMS s >            > XREADGROUP was sent as it is
-            SET k v SECRET                              > SET with 4 words is not as it is known: word 3
-            SET k                                       > SET with 2 words is not as it is known
-            INCR                                        > INCR with 1 words is not as it is known
-            PEXPIREAT k soon XX                         > PEXPIREAT with 4 words is not as it is known: a word is not a number
-            ZUNIONSTORE d 3 a b                         > ZUNIONSTORE with 5 words is not as it is known
-            ZUNIONSTORE d 9223372036854775807 a         > ZUNIONSTORE with 4 words is not as it is known
-            MSETEX 4611686018427387904 a                > MSETEX with 3 words is not as it is known
-            SFLUSH 5 16384                              > SFLUSH with 3 words is not as it is known
-            EXPIRE k 9223372036854775807                > EXPIRE with 3 words is not as it is known
-            XADD k MAXLEN 3 5-* f v                     > XADD with 7 words is not as it is known: the source has not put
-            SORT k STORE                                > SORT with 3 words is not as it is known
-            HEXPIRE k 5 f                               > HEXPIRE with 4 words is not as it is known
+            EVAL return 0                               > EVAL was replicated verbatim
+            SPOP k                                      > SPOP was replicated verbatim; expected SREM
+            XREADGROUP GROUP g c STREAMS s >            > XREADGROUP was replicated verbatim
+            SET k v SECRET                              > SET has unexpected arguments (argc=4): unknown option at argument 3
+            SET k                                       > SET has unexpected arguments (argc=2)
+            INCR                                        > INCR has unexpected arguments (argc=1)
+            PEXPIREAT k soon XX                         > PEXPIREAT has unexpected arguments (argc=4): an argument is not a number
+            ZUNIONSTORE d 3 a b                         > ZUNIONSTORE has unexpected arguments (argc=5)
+            ZUNIONSTORE d 9223372036854775807 a         > ZUNIONSTORE has unexpected arguments (argc=4)
+            MSETEX 4611686018427387904 a                > MSETEX has unexpected arguments (argc=3)
+            SFLUSH 5 16384                              > SFLUSH has unexpected arguments (argc=3)
+            EXPIRE k 9223372036854775807                > EXPIRE has unexpected arguments (argc=3)
+            XADD k MAXLEN 3 5-* f v                     > XADD has unexpected arguments (argc=7): the source did not replicate
+            SORT k STORE                                > SORT has unexpected arguments (argc=3)
+            HEXPIRE k 5 f                               > HEXPIRE has unexpected arguments (argc=4)
             """)
     void what_makes_no_sense_is_refused(String command, String reason) {
         // The last character of one command is the table's delimiter.
         String whole = command.startsWith("XREADGROUP") ? "XREADGROUP GROUP g c STREAMS s >" : command;
         assertThat(text(decide(whole, WHOLE)))
-                .startsWith("refused: " + (whole.equals(command) ? reason : "XREADGROUP was sent as it is"));
+                .startsWith("refused: " + (whole.equals(command) ? reason : "XREADGROUP was replicated verbatim"));
     }
 
     @Test

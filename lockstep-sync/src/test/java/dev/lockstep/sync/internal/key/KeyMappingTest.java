@@ -52,7 +52,7 @@ class KeyMappingTest {
     @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
             old:=new: | new:1             | the keys 'old:1' and 'new:1' would both become 'new:1'
             old:=     | 1                 | the keys 'old:1' and '1' would both become '1'
-            old:=     | old:lockstep:ck:x | the key 'old:lockstep:ck:x' would become 'lockstep:ck:x', a name of the copy's own keys
+            old:=     | old:lockstep:ck:x | the key 'old:lockstep:ck:x' would become 'lockstep:ck:x', which is reserved for Lockstep's metadata keys
             """)
     void aConflictIsNamed(String prefixes, String source, String conflict) {
         assertThat(of(prefixes).findConflict(source.getBytes(UTF_8))).isEqualTo(conflict);
@@ -61,8 +61,8 @@ class KeyMappingTest {
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
             a=x a=y        | map the same prefix
-            a=x b=x:       | could give two keys the same name
-            a=lockstep:ck: | own keys
+            a=x b=x:       | could map two keys to the same name
+            a=lockstep:ck: | metadata keys
             """)
     void isRefused(String prefixes, String why) {
         assertThatIllegalArgumentException().isThrownBy(() -> of(prefixes)).withMessageContaining(why);

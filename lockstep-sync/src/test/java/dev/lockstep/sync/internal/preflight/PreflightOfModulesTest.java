@@ -92,6 +92,6 @@ class PreflightOfModulesTest {
                         facts("module:name=search,ver=1\r\n", NOT_ALLOWED)))
                 .singleElement()
                 .asString()
-                .contains("It could not be found out whether", "Grant +ft._list");
+                .contains("Cannot determine whether", "Grant +ft._list");
     }
 }

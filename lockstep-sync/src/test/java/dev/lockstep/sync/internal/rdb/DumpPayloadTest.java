@@ -79,7 +79,7 @@ class DumpPayloadTest {
         unknown[0] = 99;
         assertThatThrownBy(() -> lossless(withoutChecksum(unknown), REDIS_7_0))
                 .isInstanceOf(OperatorNeededException.class)
-                .hasMessageContaining("begins with 99");
+                .hasMessageContaining("Unknown value type 99");
     }
 
     @Test
@@ -117,7 +117,7 @@ class DumpPayloadTest {
         byte[] both = marked(17, 241, 243, 1, 9, 9, 9, 9, 2, 5, 0);
         assertThat(lossless(both, RdbFormat.REDIS_8_8)).isEqualTo(marked(13, 243, 1, 9, 9, 9, 9, 2, 5, 0));
         assertThatThrownBy(() -> lossless(both, REDIS_7_0))
-                .hasMessageContainingAll("metadata of a module", "--exclude");
+                .hasMessageContainingAll("module metadata", "--exclude");
     }
 
     @Test
@@ -161,7 +161,7 @@ class DumpPayloadTest {
         damaged[2] ^= 1;
         assertThatThrownBy(() -> lossless(damaged, REDIS_7_0))
                 .isInstanceOf(OperatorNeededException.class)
-                .hasMessageContaining("damaged");
+                .hasMessageContaining("corrupt");
         assertThatThrownBy(() -> lossless(new byte[4], REDIS_7_0))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("4 bytes");

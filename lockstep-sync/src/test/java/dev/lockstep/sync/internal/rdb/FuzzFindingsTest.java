@@ -39,6 +39,6 @@ class FuzzFindingsTest {
 
         assertThatThrownBy(() -> splitter.value().decodeString(Integer.MAX_VALUE))
                 .isInstanceOf(OperatorNeededException.class)
-                .hasMessageContainingAll("does not give the 2147483647 bytes", "function library");
+                .hasMessageContainingAll("declared length of 2,147,483,647 bytes", "function library");
     }
 }

@@ -70,7 +70,7 @@ class ModuleDataTest {
         assertThatThrownBy(splitter::next)
                 .isInstanceOf(OperatorNeededException.class)
                 .hasCauseInstanceOf(RdbDamageException.class)
-                .hasMessageContaining("a module's data cannot have a part of the kind 6")
+                .hasMessageContaining("unknown opcode 6 in module data")
                 .hasMessageContaining("before the first key");
         assertThat(splitter.facts().skippedModuleTypes()).isEmpty();
     }

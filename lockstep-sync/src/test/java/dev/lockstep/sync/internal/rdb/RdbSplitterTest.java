@@ -338,7 +338,7 @@ class RdbSplitterTest {
         assertThatThrownBy(() -> splitter.value().decodeString(100))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("'broken'")
-                .hasMessageContaining("does not give the 2 bytes");
+                .hasMessageContaining("declared length of 2 bytes");
     }
 
     private static String plain(RdbSplitter splitter, int atMost) {
@@ -396,8 +396,8 @@ class RdbSplitterTest {
         bad[at] ^= 1;
         assertThatThrownBy(() -> walk(splitter(bad)))
                 .isInstanceOf(OperatorNeededException.class)
-                .hasMessageContaining("checksum at byte " + (bad.length - 8))
-                .hasMessageContaining("start the copy again");
+                .hasMessageContaining("checksum mismatch at byte " + (bad.length - 8))
+                .hasMessageContaining("restart the copy");
         walk(new RdbSplitter(new HeldSnapshot(bad), WINDOW, false));
         walk(splitter(new RdbSamples(1, 3, 5).snapshot(new RdbFormat(12), false)));
     }
@@ -410,12 +410,12 @@ class RdbSplitterTest {
 
         assertThat(reason("HTTP/1.1 200 OK".getBytes(UTF_8)))
                 .isEqualTo("The snapshot begins with 'HTTP/1.1 '; expected REDIS or VALKEY and a version.");
-        assertThat(reason(Arrays.copyOf(good, 9))).isEqualTo("the snapshot ends at byte 9, before the first key");
+        assertThat(reason(Arrays.copyOf(good, 9))).isEqualTo("unexpected end of the snapshot at byte 9, before the first key");
         assertThat(reason(RdbBytes.of("REDIS0012").octets(243).end()))
-                .startsWith("at byte 9, before the first key: there stands byte 243");
+                .startsWith("at byte 9, before the first key: found byte 243");
         assertThat(reason(badChecksum))
                 .isEqualTo(
-                        "the checksum at its end does not match, so any value may be wrong, after the key 'a' (database 0)");
+                        "the checksum at the end of the file does not match, so any value may be corrupt, after the key 'a' (database 0)");
     }
 
     private String reason(byte[] snapshot) {
@@ -442,8 +442,8 @@ class RdbSplitterTest {
 
     @ParameterizedTest
     @CsvSource({
-        "HTTP/1.1 200 OK, not a snapshot",
-        "REDIS00x2, not a snapshot",
+        "HTTP/1.1 200 OK, not an RDB snapshot",
+        "REDIS00x2, not an RDB snapshot",
         "REDIS0080, REDIS0001 to REDIS0079",
         "REDIS0000, REDIS0001 to REDIS0079",
         "VALKEY011, VALKEY080 and later"
@@ -458,9 +458,9 @@ class RdbSplitterTest {
     @ParameterizedTest
     @CsvSource({
         "REDIS0012, 99, type byte 99",
-        "REDIS0012, 22, release candidates of Redis 7.4",
-        "REDIS0012, 23, release candidates of Redis 7.4",
-        "REDIS0012, 6, release candidates of Redis 4.0",
+        "REDIS0012, 22, a release candidate of Redis 7.4",
+        "REDIS0012, 23, a release candidate of Redis 7.4",
+        "REDIS0012, 6, a release candidate of Redis 4.0",
         "REDIS0013, 28, unknown in snapshots of Redis 8.6",
         "VALKEY080, 23, unknown in snapshots of Valkey 9",
         "VALKEY081, 24, unknown in snapshots of Valkey 9.2",
@@ -488,8 +488,8 @@ class RdbSplitterTest {
         "REDIS0012, 243, byte 243",
         "REDIS0014, 242, byte 242",
         "VALKEY082, 241, byte 241",
-        "REDIS0012, 246, release candidates of Redis 7.0",
-        "VALKEY081, 242, a command within the snapshot"
+        "REDIS0012, 246, a release candidate of Redis 7.0",
+        "VALKEY081, 242, a command embedded in the snapshot"
     })
     void anUnknownOperationStops(String magic, int code, String reported) {
         byte[] snapshot =
@@ -522,8 +522,8 @@ class RdbSplitterTest {
             byte[] cut = Arrays.copyOf(whole, length);
             assertThatThrownBy(() -> walk(new RdbSplitter(new HeldSnapshot(cut), 64, true)))
                     .isInstanceOf(OperatorNeededException.class)
-                    .hasMessageContaining("ends at byte " + length)
-                    .hasMessageContaining("Start the copy again");
+                    .hasMessageContaining("end of the snapshot at byte " + length)
+                    .hasMessageContaining("Restart the copy");
         }
     }
 
@@ -549,7 +549,7 @@ class RdbSplitterTest {
             assertThatThrownBy(() -> walk(splitter(snapshot)))
                     .isInstanceOf(OperatorNeededException.class)
                     .hasMessageMatching(
-                            ".*at byte [0-9]+ a (string of|length or count|key begins).*before the first key.*");
+                            ".*(string length|length or count|the key name).* at byte [0-9]+.*before the first key.*");
         }
     }
 
@@ -586,7 +586,7 @@ class RdbSplitterTest {
                 .end();
         assertThatThrownBy(() -> walk(splitter(snapshot)))
                 .isInstanceOf(OperatorNeededException.class)
-                .hasMessageContaining("at byte 25 a string cannot begin with the byte 199")
+                .hasMessageContaining("invalid string encoding 199 at byte 25")
                 .hasMessageContaining("in the value of the key 'list' (database 2), a list (type 1)")
                 .hasMessageNotContaining("secret");
     }
