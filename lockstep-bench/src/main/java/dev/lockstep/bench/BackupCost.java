@@ -18,12 +18,12 @@ import redis.clients.jedis.Jedis;
 public final class BackupCost {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--rounds", "counted rounds per way", 5, 1),
-            new Options.Spec("--warmups", "rounds before, not counted", 1, 0),
-            new Options.Spec("--millis", "how long a round writes, in milliseconds", 20_000, 1),
-            new Options.Spec("--keys", "at the start", 500_000, 4),
+            new Options.Spec("--rounds", "measured rounds per method", 5, 1),
+            new Options.Spec("--warmups", "warm-up rounds, not measured", 1, 0),
+            new Options.Spec("--millis", "duration of the writes in each round, in milliseconds", 20_000, 1),
+            new Options.Spec("--keys", "initial number of keys", 500_000, 4),
             new Options.Spec("--rate", "writes per second", 25_000, 1),
-            new Options.Spec("--heap", "of the backup's process, in MB", 256, 32));
+            new Options.Spec("--heap", "heap size of the backup process, in MB", 256, 32));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("primary's CPU, s", 2, true),

@@ -36,7 +36,7 @@ final class BatchCalls implements Calls {
 
     @Override
     public List<@Nullable String> mget(String... keys) {
-        throw new UnsupportedOperationException("One MGET is no batch");
+        throw new UnsupportedOperationException("MGET is not supported in batch mode");
     }
 
     @Override

@@ -22,10 +22,10 @@ import java.util.concurrent.locks.LockSupport;
 public final class ClientCost {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--reads", "reads in each round, 100 a second", 1_000, 1),
-            new Options.Spec("--rounds", "rounds of each client, by turns", 5, 1),
-            new Options.Spec("--idle", "seconds that the processes idle before the count", 240, 0),
-            new Options.Spec("--count", "seconds to count their processor time", 60, 1));
+            new Options.Spec("--reads", "reads per round, at 100 per second", 1_000, 1),
+            new Options.Spec("--rounds", "rounds per client, interleaved", 5, 1),
+            new Options.Spec("--idle", "idle seconds before the measurement", 240, 0),
+            new Options.Spec("--count", "seconds over which CPU time is measured", 60, 1));
 
     private static final long READ_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 

@@ -23,11 +23,11 @@ import redis.clients.jedis.Jedis;
 public final class CopyScale {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--part", "1 a write, 2 shards, 3 threads, 4 keys, 5 a stalled target; 0 for all", 0, 0),
-            new Options.Spec("--rounds", "counted rounds", 3, 1),
-            new Options.Spec("--warmups", "rounds before, not counted", 0, 0),
-            new Options.Spec("--percent", "of the usual numbers of shards, writes and keys", 100, 1),
-            new Options.Spec("--heap", "of the copying process, in MB", 256, 32));
+            new Options.Spec("--part", "part to run: 1 cost per write, 2 shards, 3 threads, 4 keys, 5 stalled target; 0 for all", 0, 0),
+            new Options.Spec("--rounds", "measured rounds", 3, 1),
+            new Options.Spec("--warmups", "warm-up rounds, not measured", 0, 0),
+            new Options.Spec("--percent", "percentage of the default numbers of shards, writes and keys", 100, 1),
+            new Options.Spec("--heap", "heap size of the sync process, in MB", 256, 32));
 
     private static final int KEYS = 100_000;
     private static final int VALUE_BYTES = 100;
@@ -94,7 +94,7 @@ public final class CopyScale {
                 try {
                     resource.close();
                 } catch (Exception e) {
-                    System.err.println(resource + " is left: " + e);
+                    System.err.println("Cannot clean up " + resource + ": " + e);
                 }
             }
         }
@@ -112,7 +112,7 @@ public final class CopyScale {
         try (LocalDeployment any = startServers(1)) {
             this.results = new Results(
                     "sync-scale",
-                    "The copying process has a heap of " + options.number("--heap") + " MB; " + any.serverVersion(),
+                    "The sync process has a heap of " + options.number("--heap") + " MB; " + any.serverVersion(),
                     options,
                     out);
         }

@@ -29,11 +29,11 @@ import java.util.concurrent.CompletableFuture;
 public final class CutOverDowntime {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--rounds", "cut-overs by order for each number of keys", 3, 1),
-            new Options.Spec("--restarts", "cut-overs by a restart with --writes-stopped, for the least number", 1, 0),
-            new Options.Spec("--keys", "the least number of keys", 300_000, 1),
-            new Options.Spec("--sizes", "how many numbers of keys, each ten times the one before", 2, 1),
-            new Options.Spec("--distance", "the round trip to each side, in milliseconds", 30, 0),
+            new Options.Spec("--rounds", "runs of lockstep cut-over per key count", 3, 1),
+            new Options.Spec("--restarts", "cut-overs by restarting with --writes-stopped, at the smallest key count", 1, 0),
+            new Options.Spec("--keys", "smallest key count", 300_000, 1),
+            new Options.Spec("--sizes", "number of key counts, each ten times the previous one", 2, 1),
+            new Options.Spec("--distance", "round-trip time to the source and the target, in milliseconds", 30, 0),
             new Options.Spec("--rate", "writes per second", 2_000, 1));
 
     private static final int KEYS_OF_EACH_TYPE = 500;
@@ -150,7 +150,7 @@ public final class CutOverDowntime {
 
     private static void awaitCaughtUp(Sync sync) throws InterruptedException {
         if (!sync.awaitInStep(CATCH_UP_TIMEOUT)) {
-            throw new IllegalStateException("The copy did not become live: " + sync.progress());
+            throw new IllegalStateException("Sync did not reach the live phase: " + sync.progress());
         }
     }
 
@@ -159,7 +159,7 @@ public final class CutOverDowntime {
         double seconds = (System.nanoTime() - application.lastWriteAtNanos) / 1e9;
         Object lastWrite = source.primary().command("GET", MixedWrites.MARKER_KEY);
         if (!result.done() || !Objects.equals(lastWrite, target.primary().command("GET", MixedWrites.MARKER_KEY))) {
-            throw new IllegalStateException("The target is not equal to the source after the cut-over: " + result);
+            throw new IllegalStateException("The target does not match the source after the cut-over: " + result);
         }
         return seconds;
     }

@@ -27,11 +27,11 @@ import java.util.concurrent.atomic.AtomicBoolean;
 public final class CutOverPause {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--rounds", "short cut-overs for each number of keys", 15, 1),
-            new Options.Spec("--every", "of so many rounds, one also has a cut-over that compares in the pause", 5, 1),
-            new Options.Spec("--keys", "the least number of keys", 6_000, 1),
-            new Options.Spec("--sizes", "how many numbers of keys, each ten times the one before", 3, 1),
-            new Options.Spec("--shards", "of the target; 0 for a single server", 0, 0),
+            new Options.Spec("--rounds", "short cut-overs per key count", 15, 1),
+            new Options.Spec("--every", "also run a cut-over with --compare-paused every N rounds", 5, 1),
+            new Options.Spec("--keys", "smallest key count", 6_000, 1),
+            new Options.Spec("--sizes", "number of key counts, each ten times the previous one", 3, 1),
+            new Options.Spec("--shards", "number of target shards; 0 for a single server", 0, 0),
             new Options.Spec("--rate", "writes per second", 2_000, 1));
 
     /** The number of kinds of keys that {@link MixedWrites} writes. */
@@ -120,7 +120,7 @@ public final class CutOverPause {
             // the pause.
             CutOver result = sync.cutOver(Duration.ofSeconds(10), incremental ? live : () -> live.holds(), line -> {});
             if (!result.done()) {
-                throw new IllegalStateException("The cut-over was called off: " + results);
+                throw new IllegalStateException("The cut-over was aborted: " + results);
             }
             return result.paused().toNanos() / 1e6;
         } finally {

@@ -34,7 +34,7 @@ public final class DatabaseCosts {
     private static final int WRITES_PER_SECOND = 100;
 
     private static final List<Options.Spec> OPTIONS =
-            Options.roundSpecs(9, 1_000, 3, new Options.Spec("--load", "only this load, from 1 to 8; 0 for all", 0, 0));
+            Options.roundSpecs(9, 1_000, 3, new Options.Spec("--load", "run only this workload, 1 to 8; 0 for all", 0, 0));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("calls/s", 0, true),
@@ -213,7 +213,7 @@ public final class DatabaseCosts {
         try {
             return products.statements();
         } catch (SQLException e) {
-            throw new IllegalStateException("PostgreSQL does not tell what it has executed", e);
+            throw new IllegalStateException("Cannot read the statement statistics of PostgreSQL", e);
         }
     }
 }

@@ -159,7 +159,7 @@ public final class FailoverDelay {
         long deadlineNanos = System.nanoTime() + Duration.ofSeconds(30).toNanos();
         while (!replicasAreInSync()) {
             if (System.nanoTime() - deadlineNanos > 0) {
-                throw new IllegalStateException("The replicas did not come back: " + cache.topology());
+                throw new IllegalStateException("The replicas did not recover: " + cache.topology());
             }
             LockSupport.parkNanos(20_000_000);
         }

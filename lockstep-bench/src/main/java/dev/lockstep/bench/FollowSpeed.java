@@ -33,10 +33,10 @@ public final class FollowSpeed {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--rounds", "turns of each contender", 3, 1),
-            new Options.Spec("--warmups", "turns before, not counted", 0, 0),
-            new Options.Spec("--commits", "commits of one row in a turn", 500, 1),
-            new Options.Spec("--rows", "rows of the large update", 100_000, 100));
+            new Options.Spec("--rounds", "measured rounds per implementation", 3, 1),
+            new Options.Spec("--warmups", "warm-up rounds, not measured", 0, 0),
+            new Options.Spec("--commits", "single-row commits per round", 500, 1),
+            new Options.Spec("--rows", "rows in the large update", 100_000, 100));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("median, ms", 2, true),
@@ -194,7 +194,7 @@ public final class FollowSpeed {
         long startNanos = System.nanoTime();
         while (!condition.getAsBoolean()) {
             if (System.nanoTime() - startNanos > TIMEOUT.toNanos()) {
-                throw new IllegalStateException("Nothing has come through the log for " + TIMEOUT.toSeconds() + " s");
+                throw new IllegalStateException("No change arrived from the database log for " + TIMEOUT.toSeconds() + " s");
             }
             Thread.sleep(5);
         }

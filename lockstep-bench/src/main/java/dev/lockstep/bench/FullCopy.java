@@ -15,13 +15,13 @@ import redis.clients.jedis.args.FlushMode;
 public final class FullCopy {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--rounds", "counted copies per data set and way", 5, 1),
-            new Options.Spec("--warmups", "rounds before, not counted", 0, 0),
-            new Options.Spec("--strings", "how many strings", 1_500_000, 1),
-            new Options.Spec("--others", "how many hashes, lists, sets and sorted sets together", 500_000, 1),
-            new Options.Spec("--data", "only this data set, from 1 on; 0 for all", 0, 0),
-            new Options.Spec("--ways", "only the first so many ways to copy", 4, 1),
-            new Options.Spec("--heap", "of a copying process, in MB", 256, 32));
+            new Options.Spec("--rounds", "measured copies per data set and method", 5, 1),
+            new Options.Spec("--warmups", "warm-up rounds, not measured", 0, 0),
+            new Options.Spec("--strings", "number of strings", 1_500_000, 1),
+            new Options.Spec("--others", "total number of hashes, lists, sets and sorted sets", 500_000, 1),
+            new Options.Spec("--data", "run only this data set, starting at 1; 0 for all", 0, 0),
+            new Options.Spec("--ways", "run only the first N copy methods", 4, 1),
+            new Options.Spec("--heap", "heap size of each copy process, in MB", 256, 32));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("keys/s", 0, false),
@@ -55,7 +55,7 @@ public final class FullCopy {
                 LocalDeployment target = servers.start()) {
             Results results = new Results(
                     "full-copy",
-                    "Each copying process has a heap of " + heapMegabytes + " MB; " + source.serverVersion(),
+                    "Each copy process has a heap of " + heapMegabytes + " MB; " + source.serverVersion(),
                     options,
                     out);
             int only = options.number("--data");

@@ -57,7 +57,7 @@ final class JedisCalls implements Calls {
 
     private AbstractPipeline pipeline() {
         if (pipeline == null) {
-            throw new IllegalStateException("A pipeline needs a window of more than 1, got " + window);
+            throw new IllegalStateException("The pipeline window must be greater than 1, but was " + window);
         }
         return pipeline;
     }

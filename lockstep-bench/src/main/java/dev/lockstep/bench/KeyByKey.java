@@ -18,10 +18,10 @@ import redis.clients.jedis.Jedis;
 public final class KeyByKey {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--rounds", "counted copies for each way", 5, 1),
-            new Options.Spec("--warmups", "rounds before, not counted", 1, 0),
-            new Options.Spec("--millis", "how long the writes after each full copy take, in milliseconds", 3_000, 1),
-            new Options.Spec("--keys", "hashes, lists, sets and sorted sets together", 100_000, 1),
+            new Options.Spec("--rounds", "measured copies per method", 5, 1),
+            new Options.Spec("--warmups", "warm-up rounds, not measured", 1, 0),
+            new Options.Spec("--millis", "duration of the writes after each full copy, in milliseconds", 3_000, 1),
+            new Options.Spec("--keys", "total number of hashes, lists, sets and sorted sets", 100_000, 1),
             new Options.Spec("--rate", "writes per second", 2_000, 1));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
@@ -53,7 +53,7 @@ public final class KeyByKey {
             results.compare(
                     CopyData.MIXED.name(options.number("--keys")),
                     COLUMNS,
-                    List.of(new CopyMode("Key by key, told by tracking", "-psync"), new CopyMode("By PSYNC", "+psync")),
+                    List.of(new CopyMode("Key by key, with CLIENT TRACKING", "-psync"), new CopyMode("By PSYNC", "+psync")),
                     CopyMode::name,
                     mode -> {
                         source.primary().command("ACL", "SETUSER", "default", mode.aclRule());
@@ -93,7 +93,7 @@ public final class KeyByKey {
 
     private static void awaitCaughtUp(Sync sync) throws InterruptedException {
         if (!sync.awaitInStep(TIMEOUT)) {
-            throw new IllegalStateException("Not in step: " + sync.progress());
+            throw new IllegalStateException("The target is not in sync: " + sync.progress());
         }
     }
 

@@ -80,7 +80,7 @@ public final class KeyByKeyLatency {
                 String.format(Locale.ROOT, "%,d commands/s", options.number("--rate")),
                 COLUMNS,
                 List.of(true, false),
-                withCopy -> withCopy ? "Key by key, told by tracking" : "No copy",
+                withCopy -> withCopy ? "Key by key, with CLIENT TRACKING" : "No copy",
                 withCopy -> withCopy ? roundWithCopy() : round(new double[0]));
         double[] counted = lagsMillis.stream()
                 .skip(options.number("--warmups"))
@@ -88,7 +88,7 @@ public final class KeyByKeyLatency {
                 .toArray();
         out.printf(
                 Locale.ROOT,
-                "%nThe hot key lagged by %.1f s in the median, and by at most %.1f s.%n",
+                "%nReplication lag of the hot key: median %.1f s, maximum %.1f s.%n",
                 LatencyTable.percentile(Arrays.stream(counted), 500) / 1e3,
                 LatencyTable.percentile(Arrays.stream(counted), 1_000) / 1e3);
         results.write();
@@ -112,7 +112,7 @@ public final class KeyByKeyLatency {
 
     private static void awaitCaughtUp(Sync sync) throws InterruptedException {
         if (!sync.awaitInStep(TIMEOUT)) {
-            throw new IllegalStateException("Not in step: " + sync.progress());
+            throw new IllegalStateException("The target is not in sync: " + sync.progress());
         }
     }
 

@@ -16,9 +16,9 @@ import redis.clients.jedis.Jedis;
 public final class KeyTools {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--rounds", "counted runs of each program", 3, 1),
-            new Options.Spec("--warmups", "rounds before, not counted", 0, 0),
-            new Options.Spec("--keys", "strings and hashes together", 300_000, 1));
+            new Options.Spec("--rounds", "measured runs per program", 3, 1),
+            new Options.Spec("--warmups", "warm-up rounds, not measured", 0, 0),
+            new Options.Spec("--keys", "total number of strings and hashes", 300_000, 1));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("seconds", 2, true),
@@ -103,7 +103,7 @@ public final class KeyTools {
         CopyMethod.Cost cost = method.copy(source, target);
         List<ServerCounters> after = List.of(ServerCounters.of(source), ServerCounters.of(target));
         if ((Long) Objects.requireNonNull(target.command("DBSIZE")) < keys) {
-            throw new IllegalStateException("The target lacks keys after " + method.name());
+            throw new IllegalStateException("Keys are missing from the target after " + method.name());
         }
         double cpuSeconds = 0;
         double commands = 0;

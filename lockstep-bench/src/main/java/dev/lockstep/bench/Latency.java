@@ -45,7 +45,7 @@ public final class Latency {
         try (LocalDeployment deployment = servers.start();
                 Lockstep cache = Servers.connect(deployment);
                 OtherClients peers = servers.connectOtherClients(deployment)) {
-            out.println("GET and SET in turn from " + THREADS + " threads, values of 100 bytes, 10,000 keys; "
+            out.println("Alternating GET and SET from " + THREADS + " threads, values of 100 bytes, 10,000 keys; "
                     + deployment.serverVersion() + ", " + servers + "; " + options.describeRounds() + ".");
             List<Contender> contenders = peers.withLockstep(cache);
             // The argument 1 is the number of calls in flight, which gives a blocking adapter.

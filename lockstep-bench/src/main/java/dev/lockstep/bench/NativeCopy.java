@@ -23,7 +23,7 @@ record NativeCopy(String name, String disklessLoad) implements CopyMethod {
         target.command("REPLICAOF", source.host(), Integer.toString(source.port()));
         while (!isInSync(target)) {
             if (System.nanoTime() - startNanos > TIMEOUT_NANOS) {
-                throw new IllegalStateException(target + " is not in step: " + target.logTail(5));
+                throw new IllegalStateException(target + " is not in sync: " + target.logTail(5));
             }
             LockSupport.parkNanos(POLL_NANOS);
         }

@@ -30,9 +30,9 @@ record Options(Map<String, Integer> numbers, @Nullable Path out, String command)
     /** The options that most benchmarks share, and then those of one benchmark. */
     static List<Spec> roundSpecs(int rounds, int millis, int warmups, Spec... additional) {
         List<Spec> all = new ArrayList<>(List.of(
-                new Spec("--rounds", "counted rounds per load and client", rounds, 1),
-                new Spec("--millis", "how long a round takes, in milliseconds", millis, 1),
-                new Spec("--warmups", "rounds before, not counted", warmups, 0)));
+                new Spec("--rounds", "measured rounds per workload and client", rounds, 1),
+                new Spec("--millis", "duration of each round, in milliseconds", millis, 1),
+                new Spec("--warmups", "warm-up rounds, not measured", warmups, 0)));
         all.addAll(List.of(additional));
         return all;
     }
@@ -77,7 +77,7 @@ record Options(Map<String, Integer> numbers, @Nullable Path out, String command)
     private static int number(Spec option, String text, String usage) {
         if (!text.matches("0|[1-9][0-9]{0,6}") || Integer.parseInt(text) < option.min()) {
             throw new IllegalArgumentException(
-                    option.option() + " expects a number from " + option.min() + ", got " + text + "\n" + usage);
+                    option.option() + " expects a number of at least " + option.min() + ", got " + text + "\n" + usage);
         }
         return Integer.parseInt(text);
     }
@@ -87,7 +87,7 @@ record Options(Map<String, Integer> numbers, @Nullable Path out, String command)
         for (Spec each : specs) {
             lines.add("  %-12s %s (%d)".formatted(each.option() + " N", each.description(), each.defaultValue()));
         }
-        lines.add("  %-12s %s".formatted(OUT + " DIR", "writes the rounds as JSON and a drawing there"));
+        lines.add("  %-12s %s".formatted(OUT + " DIR", "write the results as JSON and an SVG chart to this directory"));
         return String.join("\n", lines);
     }
 
@@ -100,7 +100,7 @@ record Options(Map<String, Integer> numbers, @Nullable Path out, String command)
     int number(String option) {
         Integer number = numbers.get(option);
         if (number == null) {
-            throw new IllegalArgumentException("There is no option " + option);
+            throw new IllegalArgumentException("Unknown option " + option);
         }
         return number;
     }

@@ -113,7 +113,7 @@ final class PriceTable implements AutoCloseable {
                 Statement statement = connection.createStatement()) {
             statement.execute(sql);
         } catch (SQLException e) {
-            throw new IllegalStateException("The database refuses " + sql, e);
+            throw new IllegalStateException("The database rejected the statement: " + sql, e);
         }
     }
 

@@ -38,7 +38,7 @@ record ProcessUsage(long startMillis, long elapsedMillis, long cpuMillis, long p
     static ProcessUsage parse(String output) {
         Matcher line = LINE.matcher(output);
         if (!line.find()) {
-            throw new IllegalStateException("A process did not say what it used: " + output);
+            throw new IllegalStateException("A process did not report its resource usage: " + output);
         }
         return new ProcessUsage(
                 Long.parseLong(line.group(1)),

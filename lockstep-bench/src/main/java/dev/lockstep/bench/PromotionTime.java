@@ -21,9 +21,9 @@ import java.util.Locale;
 public final class PromotionTime {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--rounds", "promotions for each number of keys", 5, 1),
-            new Options.Spec("--keys", "the larger number of keys", 1_000_000, 1),
-            new Options.Spec("--shards", "of the target; 0 for Sentinel", 3, 0));
+            new Options.Spec("--rounds", "promotions per key count", 5, 1),
+            new Options.Spec("--keys", "the larger key count", 1_000_000, 1),
+            new Options.Spec("--shards", "number of target shards; 0 for Sentinel", 3, 0));
 
     private static final int FEW_KEYS = 1_000;
     private static final String FILL_SCRIPT =
@@ -81,7 +81,7 @@ public final class PromotionTime {
             try (Sync sync = Sync.from(from).to(to).spool(spool).start()) {
                 sync.acceptOrders(Verify.between(from, to), CutOverListener.NONE);
                 if (!sync.awaitInStep(Duration.ofMinutes(10))) {
-                    throw new IllegalStateException("The copy is not live: " + sync.progress());
+                    throw new IllegalStateException("Sync did not reach the live phase: " + sync.progress());
                 }
                 primary.kill();
                 if (isRunning) {
@@ -98,7 +98,7 @@ public final class PromotionTime {
         long startNanos = System.nanoTime();
         PromotionResult result = Promotion.of(target).run(line -> {});
         if (!result.isPromoted()) {
-            throw new IllegalStateException("The promotion was refused: " + result.refusals());
+            throw new IllegalStateException("The promotion was rejected: " + result.refusals());
         }
         return (System.nanoTime() - startNanos) / 1e9;
     }

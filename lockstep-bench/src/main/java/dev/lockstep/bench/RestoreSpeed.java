@@ -20,11 +20,11 @@ import redis.clients.jedis.args.FlushMode;
 public final class RestoreSpeed {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--rounds", "counted restores per way", 5, 1),
-            new Options.Spec("--warmups", "rounds before, not counted", 0, 0),
-            new Options.Spec("--keys", "in the snapshot", 2_000_000, 4),
-            new Options.Spec("--writes", "after the snapshot", 0, 0),
-            new Options.Spec("--heap", "of the process that restores, in MB", 256, 32));
+            new Options.Spec("--rounds", "measured restores per method", 5, 1),
+            new Options.Spec("--warmups", "warm-up rounds, not measured", 0, 0),
+            new Options.Spec("--keys", "number of keys in the snapshot", 2_000_000, 4),
+            new Options.Spec("--writes", "number of writes after the snapshot", 0, 0),
+            new Options.Spec("--heap", "heap size of the restore process, in MB", 256, 32));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("seconds", 2, true),
@@ -149,7 +149,7 @@ public final class RestoreSpeed {
     private void verifyComplete(Jedis server) {
         if (server.dbSize() < keys
                 || !expectedMarker.equals(Objects.toString(server.get(MixedWrites.MARKER_KEY), ""))) {
-            throw new IllegalStateException("A server lacks keys or writes of the backup");
+            throw new IllegalStateException("The restored server is missing keys or writes from the backup");
         }
     }
 }

@@ -22,9 +22,9 @@ import java.util.Map;
 public final class ServerLoad {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--clients", "how many clients to compare with one and with none", 100, 2),
-            new Options.Spec("--millis", "how long to count, in milliseconds", 5_000, 1),
-            new Options.Spec("--shards", "shards of a cluster; 0 for a Sentinel group", 0, 0));
+            new Options.Spec("--clients", "number of clients to compare with 1 and 0 clients", 100, 2),
+            new Options.Spec("--millis", "duration of the measurement, in milliseconds", 5_000, 1),
+            new Options.Spec("--shards", "number of cluster shards; 0 for Sentinel", 0, 0));
 
     /**
      * The failure detection timeout. It is long enough that no failover starts, so the clients search for a primary during the whole

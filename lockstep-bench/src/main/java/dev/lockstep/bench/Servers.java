@@ -67,7 +67,7 @@ record Servers(int shards, int replicas) {
                 Files.deleteIfExists(path);
             }
         } catch (IOException e) {
-            System.err.println(folder + " is left: " + e);
+            System.err.println("Cannot delete " + folder + ": " + e);
         }
     }
 

@@ -38,7 +38,7 @@ public final class SessionReads {
             primary.setReadFrom(ReadFrom.MASTER);
             Results results = new Results(
                     "session-reads",
-                    "GET, every tenth call a SET, values of 100 bytes, 10,000 keys; " + redis.serverVersion() + ", "
+                    "90% GET and 10% SET, values of 100 bytes, 10,000 keys; " + redis.serverVersion() + ", "
                             + servers,
                     options,
                     System.out);

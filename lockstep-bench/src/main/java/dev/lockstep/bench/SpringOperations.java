@@ -34,10 +34,10 @@ public final class SpringOperations {
             11,
             150,
             10,
-            new Options.Spec("--jit", "most seconds that a row warms up until the JIT compiler is idle", 180, 0),
-            new Options.Spec("--table", "the only table to measure, from 1; 0 for all", 0, 0),
-            new Options.Spec("--row", "the only row of each table, from 1; 0 for all", 0, 0),
-            new Options.Spec("--shards", "of the cluster behind web requests", 30, 3));
+            new Options.Spec("--jit", "maximum warm-up per row while the JIT compiler is busy, in seconds", 180, 0),
+            new Options.Spec("--table", "measure only this table, starting at 1; 0 for all", 0, 0),
+            new Options.Spec("--row", "measure only this row of each table, starting at 1; 0 for all", 0, 0),
+            new Options.Spec("--shards", "number of cluster shards for the web request benchmarks", 30, 3));
 
     /** The JVM reports a compilation only when it ends, so the window must be longer than the longest one. */
     private static final Duration JIT_WINDOW = Duration.ofSeconds(5);

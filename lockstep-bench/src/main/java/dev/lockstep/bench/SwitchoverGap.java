@@ -111,7 +111,7 @@ public final class SwitchoverGap {
         gapsMillis.add(gapMillis);
         System.err.printf(
                 Locale.ROOT,
-                "switchover %2d: %s -> %s, no write taken for %4d ms, none answered for %4d ms %s%n",
+                "switchover %2d: %s -> %s, no write accepted for %4d ms, none acknowledged for %4d ms %s%n",
                 number,
                 done.from(),
                 done.to(),
@@ -122,7 +122,7 @@ public final class SwitchoverGap {
 
     /** A replica of the key's shard. Waits until the former primary has become one. */
     private LocalServer replica() {
-        await("No replica any more", () -> !replicas().isEmpty());
+        await("No replica is available", () -> !replicas().isEmpty());
         return replicas().get(0);
     }
 
@@ -132,7 +132,7 @@ public final class SwitchoverGap {
 
     private void awaitWrites(int more) {
         int enough = acknowledged.size() + more;
-        await("No writes any more", () -> acknowledged.size() >= enough);
+        await("Writes did not resume", () -> acknowledged.size() >= enough);
     }
 
     private void await(String problem, BooleanSupplier done) {

@@ -21,11 +21,11 @@ import org.HdrHistogram.Histogram;
 public final class SyncLag {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--rounds", "counted rounds per rate", 5, 1),
-            new Options.Spec("--millis", "how long a round takes, in milliseconds", 10_000, 1),
-            new Options.Spec("--warmups", "rounds before, at the first rate, not counted", 1, 0),
+            new Options.Spec("--rounds", "measured rounds per rate", 5, 1),
+            new Options.Spec("--millis", "duration of each round, in milliseconds", 10_000, 1),
+            new Options.Spec("--warmups", "warm-up rounds at the first rate, not measured", 1, 0),
             new Options.Spec("--rate", "writes per second; 0 for 10,000 to 100,000", 0, 0),
-            new Options.Spec("--heap", "of the process that copies, in MB", 256, 32));
+            new Options.Spec("--heap", "heap size of the sync process, in MB", 256, 32));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("writes/s applied", 0, false),
@@ -68,7 +68,7 @@ public final class SyncLag {
                 LocalDeployment target = servers.start()) {
             Results results = new Results(
                     "sync-lag",
-                    "The copying process has a heap of " + options.number("--heap") + " MB; " + source.serverVersion(),
+                    "The sync process has a heap of " + options.number("--heap") + " MB; " + source.serverVersion(),
                     options,
                     out);
             replica.primary()
@@ -90,7 +90,7 @@ public final class SyncLag {
                 for (int rate : rates) {
                     results.add(lag.measure(rate, options));
                 }
-                out.printf("%nThe copying process used at most %.0f MB of memory.%n", copier.peakMegabytes());
+                out.printf("%nThe sync process used at most %.0f MB of memory.%n", copier.peakMegabytes());
             } finally {
                 lag.writes.close();
                 for (Follower follower : lag.followers) {
@@ -138,7 +138,7 @@ public final class SyncLag {
                 }
             }
             if (System.nanoTime() - writesEndedAtNanos > TIMEOUT_NANOS) {
-                throw new IllegalStateException("The last writes have not come: " + source);
+                throw new IllegalStateException("The last writes did not reach the target: " + source);
             }
         }
         double seconds = (System.nanoTime() - startNanos) / 1e9;

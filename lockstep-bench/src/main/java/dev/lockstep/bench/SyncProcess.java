@@ -69,7 +69,7 @@ final class SyncProcess implements AutoCloseable {
         while (!Files.isDirectory(folder.resolve("lockstep-cli"))) {
             folder = folder.getParent();
             if (folder == null) {
-                throw new IllegalStateException("Run this in the checkout of Lockstep");
+                throw new IllegalStateException("Run this benchmark from a Lockstep source checkout");
             }
         }
         return folder;
@@ -114,7 +114,7 @@ final class SyncProcess implements AutoCloseable {
     private IllegalStateException failure() throws IOException {
         List<String> lines = Files.readAllLines(log);
         return new IllegalStateException(
-                "sync has not done its work: " + lines.subList(Math.max(0, lines.size() - 5), lines.size()));
+                "Sync did not reach the expected state; last output: " + lines.subList(Math.max(0, lines.size() - 5), lines.size()));
     }
 
     /** Waits until the process exits, and returns its cost. The elapsed time includes the JVM's startup and shutdown. */

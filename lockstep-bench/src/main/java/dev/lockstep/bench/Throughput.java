@@ -20,10 +20,10 @@ public final class Throughput {
             9,
             1_000,
             3,
-            new Options.Spec("--shape", "only this load, from 1 on; 0 for all", 0, 0),
-            new Options.Spec("--distance", "round trip to the servers, in milliseconds", 0, 0),
-            new Options.Spec("--shards", "shards of a cluster; 0 for none", 0, 0),
-            new Options.Spec("--replicas", "of each primary; 0 without shards: one server, no Sentinel", 2, 0));
+            new Options.Spec("--shape", "run only this workload, starting at 1; 0 for all", 0, 0),
+            new Options.Spec("--distance", "round-trip time to the servers, in milliseconds", 0, 0),
+            new Options.Spec("--shards", "number of cluster shards; 0 for no cluster", 0, 0),
+            new Options.Spec("--replicas", "replicas per primary; 0 without shards runs a standalone server", 2, 0));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("ops/s", 0, true),
@@ -44,7 +44,7 @@ public final class Throughput {
                 OtherClients peers = servers.connectOtherClients(deployment)) {
             Results results = new Results(
                     "throughput-" + servers.kind(),
-                    "GET and SET in turn, values of 100 bytes, 10,000 keys; " + deployment.serverVersion() + ", "
+                    "Alternating GET and SET, values of 100 bytes, 10,000 keys; " + deployment.serverVersion() + ", "
                             + servers,
                     options,
                     out);

@@ -109,7 +109,7 @@ record WriteMethod(String name, int threads, Write write, Runnable closer) {
 
     private static boolean check(long acknowledged, int replicas) {
         if (acknowledged < replicas) {
-            throw new IllegalStateException("Only " + acknowledged + " replicas hold the write; expected " + replicas);
+            throw new IllegalStateException("The write was acknowledged by " + acknowledged + " of " + replicas + " replicas");
         }
         return true;
     }

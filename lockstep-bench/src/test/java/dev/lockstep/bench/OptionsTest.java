@@ -24,9 +24,9 @@ class OptionsTest {
     @Test
     void saysWhatIsWrongAndWhatThereIs() {
         refuses("Unknown option --round 3", "--round", "3");
-        refuses("--rounds expects a number from 1, got 0", "--rounds", "0");
-        refuses("--rounds expects a number from 1, got many", "--rounds", "many");
-        refuses("--rounds expects a number from 1, got nothing", "--rounds");
+        refuses("--rounds expects a number of at least 1, got 0", "--rounds", "0");
+        refuses("--rounds expects a number of at least 1, got many", "--rounds", "many");
+        refuses("--rounds expects a number of at least 1, got nothing", "--rounds");
         refuses("Unknown option --out nothing", "--out");
     }
 
@@ -34,7 +34,7 @@ class OptionsTest {
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> read(arguments))
                 .withMessageStartingWith(why + "\nUsage: java ")
-                .withMessageContaining("--millis N   how long a round takes, in milliseconds (1000)")
+                .withMessageContaining("--millis N   duration of each round, in milliseconds (1000)")
                 .withMessageContaining("--out DIR");
     }
 

@@ -7,31 +7,31 @@ package dev.lockstep.drill;
  * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */
 public enum Anomaly {
-    OWN_WRITE_NOT_READ("own write not read", "A session read an older value than it had itself written."),
-    READ_WENT_BACK("read went back in time", "A session read an older value than it had already read."),
+    OWN_WRITE_NOT_READ("read-your-writes violation", "A session read a value older than its own last write."),
+    READ_WENT_BACK("non-monotonic read", "A session read a value older than one it had already read."),
     STALENESS_EXCEEDED(
-            "staleness bound exceeded", "A read missed an acknowledged write that was older than the read's bound."),
+            "staleness bound exceeded", "A read missed an acknowledged write older than the staleness bound."),
     NEAR_CACHE_TOO_OLD(
-            "near-cache value too old", "A near cache missed an acknowledged write that was older than its bound."),
+            "near-cache value too old", "A near cache missed an acknowledged write older than its staleness bound."),
     ROLLBACK_NOT_REPORTED(
-            "rollback not reported", "A failover undid what a session had seen, and the client did not report it."),
+            "rollback not reported", "A failover rolled back data that a session had seen, and the client did not report it."),
     OLDER_VALUE_RETURNED(
-            "older value returned", "The primary gave an older value than one confirmed before, and none was lost."),
+            "stale read from the primary", "The primary returned a value older than a confirmed write that no failover had lost."),
     CONFIRMED_WRITE_LOST(
             "confirmed write lost",
-            "A write is gone that all replicas had confirmed, or that one replica had confirmed although"
-                    + " only the primary failed."),
-    LOST_IN_SWITCHOVER("lost in a switchover", "A write that was acknowledged during a planned switchover is gone."),
+            "A write was lost after all replicas had confirmed it, or after one replica had confirmed it and only"
+                    + " the primary failed."),
+    LOST_IN_SWITCHOVER("lost in a switchover", "A write acknowledged during a planned switchover was lost."),
     LOSS_NOT_REPORTED(
-            "loss not reported", "An acknowledged write is gone at the end, and the client did not report the loss."),
-    LOSS_MADE_UP("loss made up", "The client reported a write as lost, but it is there and no primary was replaced."),
-    APPLIED_TWICE("applied twice", "One call of INCR or RPUSH took effect more than once."),
+            "loss not reported", "An acknowledged write was lost, and the client did not report the loss."),
+    LOSS_MADE_UP("false loss report", "The client reported a write as lost, but the write is present and no failover occurred."),
+    APPLIED_TWICE("applied twice", "A single INCR or RPUSH call was applied more than once."),
     VALUE_OUT_OF_NOWHERE(
-            "value out of nowhere",
-            "A value was read that was never written, or whose write was reported not applied."),
+            "phantom value",
+            "A read returned a value that was never written, or whose write was reported as not applied."),
     READ_NOT_ANSWERED(
-            "read not answered",
-            "A read failed or waited for a primary, although the replicas had all that it needed and were answering.");
+            "read unavailable",
+            "A read failed or waited for a primary, although the replicas were reachable and had the required data.");
 
     private final String title;
     private final String meaning;

@@ -71,7 +71,7 @@ public final class Campaign {
     Campaign(DrillSettings settings, int count, Path folder, Runner runner) {
         this(settings.seed(), count, folder, seed -> plan(settings.withSeed(seed), runner));
         // The "story" is the default drill, whose fault schedule is fixed.
-        DrillSettings.require(!settings.isStory(), "the default drill has no other seeds; give a seed or a duration");
+        DrillSettings.require(!settings.isStory(), "The default drill has a fixed schedule; specify a seed or a duration to run a campaign");
     }
 
     /** As {@link #Campaign(DrillSettings, int, Path, DrillListener)}, for copy drills. */
@@ -85,7 +85,7 @@ public final class Campaign {
     }
 
     private Campaign(long firstSeed, int count, Path folder, LongFunction<PlannedDrill> drillForSeed) {
-        DrillSettings.require(count >= 1, "a campaign has at least one drill; got " + count);
+        DrillSettings.require(count >= 1, "A campaign must have at least 1 drill, but got " + count);
         this.firstSeed = firstSeed;
         this.count = count;
         this.folder = folder;
@@ -153,7 +153,7 @@ public final class Campaign {
                 Files.writeString(folder.resolve("summary.txt"), summary(entries));
             }
         } catch (IOException e) {
-            throw new UncheckedIOException("Cannot read or write in " + folder, e);
+            throw new UncheckedIOException("Cannot read or write the directory " + folder, e);
         }
         return entries;
     }
@@ -172,7 +172,7 @@ public final class Campaign {
         } catch (RuntimeException e) {
             // Code that waits for servers wraps an interrupt in an exception of its own.
             if (Thread.interrupted() || Causes.find(e, InterruptedException.class) != null) {
-                InterruptedException stopped = new InterruptedException("Stopped during the drill with seed " + seed);
+                InterruptedException stopped = new InterruptedException("Interrupted during the drill with seed " + seed);
                 stopped.initCause(e);
                 throw stopped;
             }
@@ -196,7 +196,7 @@ public final class Campaign {
                     .append("  ")
                     .append(entry.headline());
             if (entry.verdict() != Verdict.Kind.VALID) {
-                text.append("  Again: ").append(entry.command());
+                text.append("  Rerun: ").append(entry.command());
             }
             text.append('\n');
         }

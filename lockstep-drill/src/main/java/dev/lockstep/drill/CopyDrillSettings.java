@@ -71,7 +71,7 @@ public record CopyDrillSettings(
          */
         public static Kind parse(String id) {
             return EnumIds.parse(
-                    id, List.of(values()), "source and target are standalone, sentinel or cluster; got '" + id + "'");
+                    id, List.of(values()), "Invalid source or target '" + id + "': expected standalone, sentinel or cluster");
         }
     }
 
@@ -102,7 +102,7 @@ public record CopyDrillSettings(
             return EnumIds.parse(
                     id,
                     List.of(values()),
-                    "a source without PSYNC tells changes by tracking, events or none; got '" + id + "'");
+                    "Invalid value '" + id + "' for --without-psync: expected tracking, events or none");
         }
     }
 
@@ -134,23 +134,25 @@ public record CopyDrillSettings(
     }
 
     public CopyDrillSettings {
-        DrillSettings.require(members >= 1 && members <= 8, "members must be 1 to 8; got " + members);
+        DrillSettings.require(members >= 1 && members <= 8, "--members must be between 1 and 8, but was " + members);
         DrillSettings.require(
                 members == 1
                         || (changes == null && source == null && target == null && faults.equals(CopyFault.defaults())),
-                "members copy a cluster by PSYNC, and the seed decides the target and the faults; leave them out");
+                "--members requires a cluster source with PSYNC, and the seed selects the target and the faults;"
+                        + " remove the conflicting options");
         DrillSettings.require(
                 changes == null || (source == null && target == null && faults.equals(CopyFault.defaults())),
-                "without PSYNC the seed decides the source, the target and the faults; leave them out");
+                "With --without-psync, the seed selects the source, the target and the faults; remove the"
+                        + " conflicting options");
         DrillSettings.require(
                 CopyFault.all().containsAll(faults),
-                "a drill draws only from " + EnumIds.list(CopyFault.all()) + "; got " + EnumIds.list(faults));
-        DrillSettings.require(!faults.isEmpty(), "a drill needs at least one fault to draw from");
+                "Unsupported fault: expected any of " + EnumIds.list(CopyFault.all()) + ", but got " + EnumIds.list(faults));
+        DrillSettings.require(!faults.isEmpty(), "A drill requires at least one fault");
         DrillSettings.require(
                 duration.toSeconds() >= 10 && duration.toHours() <= 1,
-                "the duration of a drill of copies must be 10 s to 1 h; got " + Formats.duration(duration));
-        DrillSettings.require(rate >= 10 && rate <= 20_000, "the rate must be 10 to 20000 writes/s; got " + rate);
-        DrillSettings.require(keys >= 1_000 && keys <= 10_000_000, "keys must be 1000 to 10000000; got " + keys);
+                "The duration of a sync drill must be between 10s and 1h, but was " + Formats.duration(duration));
+        DrillSettings.require(rate >= 10 && rate <= 20_000, "The rate must be between 10 and 20000 writes/s, but was " + rate);
+        DrillSettings.require(keys >= 1_000 && keys <= 10_000_000, "The number of keys must be between 1000 and 10000000, but was " + keys);
         for (CopyFault fault : faults) {
             DrillSettings.require(
                     isApplicable(fault, source, target),

@@ -13,39 +13,39 @@ import java.util.Set;
  */
 public enum CopyFault {
     // Each constant has a row in CopyFaultTable. Plans depend on the order of these, so add a new one at the end.
-    KILL_COPIER("the copier killed with SIGKILL, another one started"),
-    CUT_COPIER("all connections of the copier to one side cut"),
-    KILL_SOURCE("a primary of the source killed, back after the failover"),
-    LOSE_SOURCE("a primary of the source killed whose replica lacks its latest writes"),
-    FREEZE_SOURCE("a node of the source frozen, then thawed"),
-    KILL_TARGET("a primary of the target killed, back after the failover"),
-    LOSE_TARGET("a primary of the target killed, back at once without its latest writes"),
-    FREEZE_TARGET("a node of the target frozen, then thawed"),
-    MOVE_TARGET_SLOTS("slots of the target moved to another shard"),
-    MOVE_SOURCE_SLOTS("slots of the source moved to another shard"),
-    REWIND_SOURCE("a primary of the source killed, back at once without its latest writes"),
-    EMPTY_SOURCE("a primary of the source killed, back without any data, while nobody writes"),
-    EXCHANGE_SOURCE("the source exchanged for another one with other data"),
+    KILL_COPIER("sync process: killed with SIGKILL and restarted"),
+    CUT_COPIER("sync process: all connections to the source or the target dropped"),
+    KILL_SOURCE("source primary: killed, restarted after failover"),
+    LOSE_SOURCE("source primary: killed before its latest writes were replicated"),
+    FREEZE_SOURCE("source node: paused, then resumed"),
+    KILL_TARGET("target primary: killed, restarted after failover"),
+    LOSE_TARGET("target primary: killed, restarted immediately without its latest writes"),
+    FREEZE_TARGET("target node: paused, then resumed"),
+    MOVE_TARGET_SLOTS("target: slots migrated to another shard"),
+    MOVE_SOURCE_SLOTS("source: slots migrated to another shard"),
+    REWIND_SOURCE("source primary: killed, restarted immediately without its latest writes"),
+    EMPTY_SOURCE("source primary: killed, restarted empty while writes are paused"),
+    EXCHANGE_SOURCE("source: replaced by another deployment with different data"),
     /** Only in a drill without PSYNC, as are the next two. */
-    BREAK_FEED("a connection cut by which the copier learns of changes"),
-    FLUSH_SOURCE("a database of the source flushed"),
-    SWAP_SOURCE("two databases of the source swapped"),
+    BREAK_FEED("sync process: change notification connection dropped"),
+    FLUSH_SOURCE("source: database flushed"),
+    SWAP_SOURCE("source: two databases swapped"),
     /** Only in a drill with several members, as are the next three. */
-    KILL_MEMBER("a member killed with SIGKILL, and started again with its spool"),
-    REPLACE_MEMBER("a member killed with SIGKILL, and started again with an empty spool"),
-    FREEZE_MEMBER("a member frozen, then thawed"),
-    SUPERSEDE_MEMBER("a member frozen beyond its lease, and thawed after its successor has begun"),
+    KILL_MEMBER("one sync process: killed with SIGKILL, restarted with its spool directory intact"),
+    REPLACE_MEMBER("one sync process: killed with SIGKILL, restarted with an empty spool directory"),
+    FREEZE_MEMBER("one sync process: paused, then resumed"),
+    SUPERSEDE_MEMBER("one sync process: paused until its lease expired, resumed after its replacement started"),
     /** Needs Valkey 9 or Redis 8.4, as do the next three. */
-    ATOMIC_SOURCE_MOVE("slots of the source moved by an atomic migration"),
-    CANCELLED_SOURCE_MOVE("an atomic migration in the source cancelled after its snapshot"),
-    ATOMIC_TARGET_MOVE("slots of the target moved by an atomic migration"),
-    CANCELLED_TARGET_MOVE("an atomic migration in the target cancelled after its snapshot"),
+    ATOMIC_SOURCE_MOVE("source: atomic slot migration"),
+    CANCELLED_SOURCE_MOVE("source: atomic slot migration cancelled after the snapshot"),
+    ATOMIC_TARGET_MOVE("target: atomic slot migration"),
+    CANCELLED_TARGET_MOVE("target: atomic slot migration cancelled after the snapshot"),
     /** Outlasts the TTL of keys that are renewed meanwhile, as do the next four. */
-    PAUSE_SOURCE_REPLICAS("the replicas of the source paused, so that they lag"),
-    SLOW_SOURCE_LINK("the links between the source and the copier delayed"),
-    PAUSE_TARGET("the primaries of the target paused, so that the spool fills"),
-    SLOW_TARGET_LINK("the links between the copier and the target delayed"),
-    STOP_COPIER("the copier killed with SIGKILL, another one started seconds later");
+    PAUSE_SOURCE_REPLICAS("source replicas: paused to cause replication lag"),
+    SLOW_SOURCE_LINK("network delay between the source and the sync process"),
+    PAUSE_TARGET("target primaries: paused, so that pending writes accumulate on disk"),
+    SLOW_TARGET_LINK("network delay between the sync process and the target"),
+    STOP_COPIER("sync process: killed with SIGKILL, restarted a few seconds later");
 
     private static final String ALL_ID = "all";
     private static final String DEFAULTS_ID = "usual";
@@ -110,7 +110,7 @@ public enum CopyFault {
         return EnumIds.parse(
                 id,
                 all(),
-                "Unknown fault '" + id + "' of a copy. Known are: " + ALL_ID + ", " + DEFAULTS_ID + ", "
+                "Unknown fault '" + id + "' for a sync drill. Valid faults: " + ALL_ID + ", " + DEFAULTS_ID + ", "
                         + EnumIds.list(all()));
     }
 }

@@ -21,15 +21,16 @@ import java.util.stream.Collectors;
 public final class CopyReport {
 
     private static final String VERDICT_EXPLANATION =
-            "VALID: the copy became live, the cut-over succeeded, and every judge then found the target equal to the "
-                    + "source. INVALID: one of these failed, or the copy gave up; evidence below. UNKNOWN: a fault could not be "
-                    + "done, or a judge could not judge. The judges know nothing of each other: lockstep verify; a "
-                    + "comparison of its own, type by type; and the writer, who knows what was acknowledged, where "
-                    + "the source itself cannot have lost any of it.";
+            "VALID: the copy reached the live phase, the cut-over succeeded, and every check found the target"
+                    + " identical to the source. INVALID: one of these failed, or sync exited with an error; see"
+                    + " the evidence below. UNKNOWN: a fault could not be injected, or a check was inconclusive."
+                    + " The checks are independent: lockstep verify, a separate type-aware comparison, and a"
+                    + " comparison with the writer's record of acknowledged writes (only if the source cannot have"
+                    + " lost any).";
 
     private static final String REPRODUCIBILITY_NOTE =
-            "The seed decides the distances, the schedule of faults and every write. Servers and processes keep their "
-                    + "own time, so two runs differ.";
+            "The seed determines the network latencies, the fault schedule and every write. Server and process"
+                    + " timing is not deterministic, so two runs can differ.";
 
     private CopyReport() {}
 
@@ -63,9 +64,9 @@ public final class CopyReport {
                 + result.settings().seed() + " · " + Formats.seconds(result.lengthNanos()) + " of writes, up to "
                 + Formats.number(result.settings().rate()) + " per second · "
                 + Formats.number(result.settings().keys())
-                + " keys at the beginning · "
-                + (result.settings().members() > 1 ? result.faultCounts() + " · each member" : "the copier")
-                + " is a process of its own, "
+                + " initial keys · "
+                + (result.settings().members() > 1 ? result.faultCounts() + " · each sync instance" : "sync")
+                + " runs as a separate process, "
                 + CopyResult.describe(result.distances());
     }
 
@@ -76,17 +77,17 @@ public final class CopyReport {
     private static void addTiles(ReportPage page, CopyResult result) {
         CopyResult.Figures figures = result.figures();
 
-        addTile(page, "Keys", "at the end", figures.keys(), "wrong", result.violationCount());
-        addTile(page, "Writes", "acknowledged", figures.writes(), "nobody knows", figures.unknown());
-        addTile(page, "Copiers killed", "in all", result.kills().size(), "in the full copy", result.killsInFullCopy());
+        addTile(page, "Keys", "at the end", figures.keys(), "errors", result.violationCount());
+        addTile(page, "Writes", "acknowledged", figures.writes(), "outcome unknown", figures.unknown());
+        addTile(page, "Sync processes killed", "total", result.kills().size(), "during the full copy", result.killsInFullCopy());
         String catchUpText = figures.caughtUpMillis() < 0 ? "never" : figures.caughtUpMillis() + " ms";
         CopyResult.CutOver cutOver = result.cutOver();
         String downtimeText = cutOver == null || !cutOver.done()
-                ? "not done"
+                ? "not completed"
                 : Formats.millis(cutOver.down().toNanos());
         page.addTile(
                 "After the faults",
-                List.of("in step", "full copies", "down for the cut-over"),
+                List.of("catch-up time", "full copies", "cut-over downtime"),
                 List.of(catchUpText, Formats.number(figures.fullCopies()), downtimeText));
     }
 
@@ -102,11 +103,11 @@ public final class CopyReport {
         for (SyncProgress.Phase phase : SyncProgress.Phase.values()) {
             page.addLegendEntry(CopyPicture.fill(phase), EnumIds.of(phase).replace('-', ' '));
         }
-        page.addLegendEntry("var(--bad)", "not in the target yet");
+        page.addLegendEntry("var(--bad)", "replication lag");
         page.addLegendEntry("var(--write)", "writes to the source");
-        page.addLegendEntry("var(--fault)", "line: a copier killed");
+        page.addLegendEntry("var(--fault)", "vertical line: sync process killed");
         page.addLegendEntry("var(--fault-fill)", "fault");
-        page.addLegendEntry("var(--settle-fill)", "healed, not yet whole");
+        page.addLegendEntry("var(--settle-fill)", "fault ended, recovering");
     }
 
     /** One table row per check: how many items were wrong ({@code found}), and how many were checked ({@code judged}). */
@@ -131,15 +132,15 @@ public final class CopyReport {
             }
         }
         if (result.verdict().kind() == Verdict.Kind.UNKNOWN) {
-            page.addEvidence("Not known", "", result.verdict().reasons());
+            page.addEvidence("Inconclusive", "", result.verdict().reasons());
         }
         CopyResult.CutOver cutOver = result.cutOver();
         if (cutOver != null) {
-            page.addCollapsedEvidence("Steps of the cut-over", CopyResult.describe(cutOver), cutOver.steps());
+            page.addCollapsedEvidence("Cut-over steps", CopyResult.describe(cutOver), cutOver.steps());
         }
         if (!result.restarts().isEmpty()) {
             page.addEvidence(
-                    "Copiers that could not begin, and were started again",
+                    "Sync processes that failed to start and were restarted",
                     Formats.number(result.restarts().size()),
                     result.restarts().stream().distinct().toList());
         }
@@ -148,7 +149,7 @@ public final class CopyReport {
     /** Builds one table row per injected fault ({@code Struck}), with its target ({@code victim}) and its times. */
     private static String faultRows(CopyResult result) {
         Markup rows = new Markup();
-        rows.add("<tr><th></th><th>fault</th><th>copy</th><th>began</th><th>healed</th><th>whole again</th></tr>");
+        rows.add("<tr><th></th><th>fault</th><th>sync phase</th><th>started</th><th>ended</th><th>recovered</th></tr>");
         for (int i = 0; i < result.struck().size(); i++) {
             CopyResult.Struck injected = result.struck().get(i);
             rows.add(

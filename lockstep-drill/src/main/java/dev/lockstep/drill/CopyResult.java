@@ -119,7 +119,7 @@ public record CopyResult(
 
         /** The check's title in reports. Programs should match {@link #judge()} instead, which stays the same in every release. */
         public String label() {
-            return judge.equals("in step at the end") ? "copies that were still behind at the end" : judge;
+            return CheckLabels.of(judge);
         }
     }
 
@@ -184,17 +184,18 @@ public record CopyResult(
             rate = " (" + Formats.number(WriteRate.perSecond(samples, lengthNanos)) + " per second)";
         }
         if (settings.members() > 1) {
-            route += " by " + settings.members() + " members";
+            route += " with " + settings.members() + " sync processes";
         }
-        String summary = Formats.number(figures.writes()) + " writes" + rate + ", " + struck.size() + " faults, "
-                + kills.size() + " copiers killed, " + killsInFullCopy() + " of them in the full copy";
+        String summary = Formats.count(figures.writes(), "write") + rate + ", " + Formats.count(struck.size(), "fault")
+                + " and " + Formats.count(kills.size(), "kill") + " of the sync process (" + killsInFullCopy()
+                + " during the full copy)";
         return switch (verdict.kind()) {
             case VALID ->
-                "The copy from " + route + " is equal: " + Formats.number(figures.keys()) + " keys after " + summary
+                "The copy from " + route + " matches the source: " + Formats.count(figures.keys(), "key") + " after " + summary
                         + ".";
-            case INVALID -> "The copy from " + route + " is wrong after " + summary + ": " + firstReason() + ".";
+            case INVALID -> "The copy from " + route + " failed its checks after " + summary + ": " + firstReason() + ".";
             case UNKNOWN ->
-                "The drill did not see enough of the copy from " + route + " to say: " + firstReason() + ".";
+                "The drill of the copy from " + route + " is inconclusive: " + firstReason() + ".";
         };
     }
 
@@ -233,32 +234,32 @@ public record CopyResult(
         if (settings.changes() != null && !servers.isEmpty()) {
             text.append("  ").append(servers.get(0)).append('\n');
         }
-        text.append("  the copier was ").append(describe(distances)).append('\n');
+        text.append("  the sync process ran ").append(describe(distances)).append('\n');
         struck.forEach(injected -> text.append(String.format(
                 Locale.ROOT,
-                "  %7.1f s  %s: %s, while %s%n",
+                "  %7.1f s  %s: %s (phase: %s)%n",
                 injected.fromNanos() / 1e9,
                 injected.fault().id(),
                 injected.victim(),
                 EnumIds.of(injected.phase()))));
         if (settings.members() > 1) {
-            text.append("  in all: ")
+            text.append("  total: ")
                     .append(faultCounts())
                     .append("; ")
                     .append(figures.fullCopies())
-                    .append(" full copies of a member\n");
+                    .append(" full copies across all sync processes\n");
         }
         findings.forEach(finding -> {
             text.append("  ").append(finding.label()).append(": ");
             text.append(Formats.number(finding.found())).append(" of ").append(Formats.number(finding.judged()));
-            text.append(finding.found() == 0 ? "\n" : " wrong\n");
+            text.append(finding.found() == 0 ? "\n" : " (failed)\n");
             finding.evidence().forEach(line -> text.append("    ").append(line).append('\n'));
         });
         verdict.reasons().forEach(reason -> text.append("  ").append(reason).append('\n'));
         if (figures.caughtUpMillis() >= 0) {
-            text.append("  in step ")
+            text.append("  caught up ")
                     .append(Formats.duration(Duration.ofMillis(figures.caughtUpMillis())))
-                    .append(" after the writer had paused\n");
+                    .append(" after writes stopped\n");
         }
         if (cutOver != null) {
             text.append("  ").append(describe(cutOver)).append('\n');
@@ -274,9 +275,9 @@ public record CopyResult(
     /** Describes the cut-over. In the text, "by order" means that it was requested while the copy was running. */
     static String describe(CutOver cutOver) {
         String took = Formats.millis(cutOver.took().toNanos());
-        return "the cut-over by order, " + (cutOver.sourcePauses() ? "with" : "without") + " CLIENT PAUSE, "
+        return "the cut-over, " + (cutOver.sourcePauses() ? "with" : "without") + " CLIENT PAUSE, "
                 + (cutOver.done()
-                        ? "took " + took + "; the application could not write for "
+                        ? "took " + took + "; application writes were blocked for "
                                 + Formats.millis(cutOver.down().toNanos())
                         : "failed after " + took);
     }

@@ -54,16 +54,16 @@ public record DatabaseDrillSettings(
             FaultKind.LOSE_WRITES);
 
     public DatabaseDrillSettings {
-        DrillSettings.require(topology != Topology.ENDPOINT, "the topology endpoint needs --workload client");
-        DrillSettings.require(!faults.isEmpty(), "a drill needs at least one fault to draw from");
+        DrillSettings.require(topology != Topology.ENDPOINT, "--topology endpoint requires --workload client");
+        DrillSettings.require(!faults.isEmpty(), "A drill requires at least one fault");
         DrillSettings.require(
                 duration.toSeconds() >= 10 && duration.toHours() <= 1,
-                "the duration of a drill of caches must be 10 s to 1 h; got " + Formats.duration(duration));
+                "The duration of a database drill must be between 10s and 1h, but was " + Formats.duration(duration));
         for (FaultKind fault : faults) {
             DrillSettings.require(
-                    FaultTable.of(fault).appliesTo(topology), fault.id() + " cannot be applied to a " + topology.id());
+                    FaultTable.of(fault).appliesTo(topology), fault.id() + " is not supported with --topology " + topology.id());
             DrillSettings.require(
-                    !FaultTable.of(fault).has(Trait.CLIENT_DRILL_ONLY), fault.id() + " needs --workload client");
+                    !FaultTable.of(fault).has(Trait.CLIENT_DRILL_ONLY), fault.id() + " requires --workload client");
         }
         faults = EnumSet.copyOf(faults);
     }

@@ -55,7 +55,7 @@ public enum DatabaseFault {
                 faults.add(EnumIds.parse(
                         id.strip(),
                         known,
-                        "the faults of the database are " + EnumIds.list(known) + " or none; got '" + id + "'"));
+                        "Unknown database fault '" + id + "': expected " + EnumIds.list(known) + " or none"));
             }
         }
         return faults;

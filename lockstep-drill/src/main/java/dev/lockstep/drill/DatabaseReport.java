@@ -20,15 +20,18 @@ public final class DatabaseReport {
     private static final int SETTINGS_COLUMNS = 3;
 
     private static final String VERDICT_EXPLANATION =
-            "VALID: the cache agreed with the database as it promises, and the drill saw enough to say so. INVALID: it did not,"
-                    + " or writers did not come back at all; evidence below. UNKNOWN: nothing of that was seen, but not enough else either, or the cache may have"
-                    + " kept its promise by refusing. \"never older\" promises that a read sees every commit that had ended"
-                    + " before it began; \"soon equal\" that it does once the writer has told the cache, but not between a"
-                    + " failover that has lost that and each pod's first reply from the new primary, and nothing if the writer dies before. The controls promise nothing: they are judged as \"never older\" is, for comparison.";
+            "VALID: the cache met its consistency guarantee, with enough evidence to confirm it. INVALID: the"
+                    + " guarantee was violated, or writers never recovered; see the evidence below. UNKNOWN: no"
+                    + " violation was found, but there is too little evidence, or the cache may have avoided"
+                    + " violations by rejecting calls. \"never older\" guarantees that a read sees every commit"
+                    + " that completed before the read started. \"soon equal\" guarantees this once the writer has"
+                    + " invalidated the cache, except between a failover that lost the invalidation and each pod's"
+                    + " first reply from the new primary, or if the writer crashes before invalidating. The"
+                    + " baseline caches make no guarantees; for comparison, they are checked against \"never older\".";
 
     private static final String REPRODUCIBILITY_NOTE =
-            "The seed decides the schedule of faults, and what each thread does one after the other. Servers and threads keep"
-                    + " their own time, so two runs differ.";
+            "The seed determines the fault schedule and each thread's sequence of operations. Server and thread"
+                    + " timing is not deterministic, so two runs can differ.";
 
     private DatabaseReport() {}
 
@@ -37,32 +40,32 @@ public final class DatabaseReport {
         ReportPage page = new ReportPage(result.verdict(), result.headline(), result.controls(), describeSetup(result));
         ResultTable<CacheResult> table = result.table();
         page.addTile(
-                "Old reads",
+                "Stale reads",
                 table,
                 cache -> Formats.number(DatabaseResult.violationCount(cache, Disagreement.OLD_READ)));
         page.addTile(
-                "Keys left old",
+                "Keys left stale",
                 table,
                 cache -> Formats.number(DatabaseResult.violationCount(cache, Disagreement.LEFT_OLD)));
         page.addTile(
-                "Reads from Redis, outside of faults",
+                "Redis hit rate without faults",
                 table,
                 cache -> Formats.percent(cache.figures().calmHits()));
         // part() is the latency that the cache added to a transaction.
         page.addTile(
-                "Longest that a commit was held up",
+                "Longest commit delay",
                 table,
                 cache -> Formats.millis(cache.figures().part().longest()));
 
         page.setTimeline(TimelinePicture.render(result), result.faults());
-        page.addLegendEntry("var(--bad)", "below the line: calls failed; above: cache and database disagreed");
+        page.addLegendEntry("var(--bad)", "below the axis: failed calls; above: cache inconsistent with the database");
 
         page.setResults(table.html(), VERDICT_EXPLANATION);
         if (!result.outages().isEmpty()) {
-            page.addEvidence("Faults of the database", "times count from the end of each", result.outageLines());
+            page.addEvidence("Database faults", "times are measured from the end of each fault", result.outageLines());
         }
         if (!result.podFaults().isEmpty()) {
-            page.addEvidence("Faults of single pods", "", result.podFaultLines());
+            page.addEvidence("Pod faults", "", result.podFaultLines());
         }
         result.caches().forEach(cache -> addEvidence(page, cache));
 
@@ -88,7 +91,7 @@ public final class DatabaseReport {
                 + result.settings().topology().id() + " · seed "
                 + result.settings().seed() + " · "
                 + Formats.seconds(result.lengthNanos()) + " of load · "
-                + result.caches().size() + " caches at once on the same servers, each with rows of its own";
+                + result.caches().size() + " caches running concurrently on the same servers, each with its own rows";
     }
 
     /**
@@ -99,7 +102,7 @@ public final class DatabaseReport {
         String name = cache.name();
         Verdict verdict = cache.verdict();
         if (verdict.kind() == Verdict.Kind.UNKNOWN) {
-            page.addEvidence(name, "not known", verdict.reasons());
+            page.addEvidence(name, "inconclusive", verdict.reasons());
         } else if (verdict.kind() == Verdict.Kind.INVALID && !cache.isControl()) {
             page.addEvidence(name, "broken", verdict.reasons());
         }
@@ -112,12 +115,12 @@ public final class DatabaseReport {
         CacheResult.Figures figures = cache.figures();
         if (figures.failed() > 0) {
             page.addCollapsedEvidence(
-                    name + ": calls failed",
+                    name + ": failed calls",
                     Formats.number(figures.failed()),
                     DatabaseResult.failureLines(figures.failures()));
         }
         if (verdict.kind() == Verdict.Kind.VALID) {
-            page.addEvidence(name + ": nothing to show", "", List.of());
+            page.addEvidence(name + ": no violations", "", List.of());
         }
     }
 }

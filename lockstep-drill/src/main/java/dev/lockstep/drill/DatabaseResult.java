@@ -103,17 +103,17 @@ public record DatabaseResult(
         long reads = lockstepCaches().stream()
                 .mapToLong(cache -> cache.figures().reads())
                 .sum();
-        String summary = Formats.number(reads) + " reads through " + Formats.count(faults.size(), "fault") + " and "
+        String summary = Formats.number(reads) + " reads across " + Formats.count(faults.size(), "fault") + " and "
                 + Formats.count(failovers, "failover");
         Verdict verdict = verdict();
         return switch (verdict.kind()) {
             case VALID ->
-                "Lockstep's caches agreed with the database as promised: " + summary + "." + describeRecovery();
+                "Lockstep's caches met their consistency guarantees: " + summary + "." + describeRecovery();
             case INVALID ->
-                "Lockstep's caches broke their promise in " + summary + ": " + String.join("; ", verdict.reasons())
+                "Lockstep's caches violated their consistency guarantees in " + summary + ": " + String.join("; ", verdict.reasons())
                         + ".";
             case UNKNOWN ->
-                "The drill did not see enough to say: " + verdict.reasons().get(0) + ".";
+                "The drill is inconclusive: " + verdict.reasons().get(0) + ".";
         };
     }
 
@@ -129,8 +129,8 @@ public record DatabaseResult(
                 .count();
         return outages.isEmpty()
                 ? ""
-                : " Writers came back after " + Formats.count(outages.size(), "fault") + " of the database"
-                        + (lateRecoveries == 0 ? "." : ", and were late after " + lateRecoveries + ".");
+                : " Writers recovered from " + Formats.count(outages.size(), "database fault")
+                        + (lateRecoveries == 0 ? "." : "; recovery was slow after " + lateRecoveries + " of them.");
     }
 
     /**
@@ -143,7 +143,7 @@ public record DatabaseResult(
             Long recoveredNanos = outage.backNanos().get(cache.name());
             if (recoveredNanos != null && (outage.isAlone() || outage.isLate(cache.name()))) {
                 if (recoveredNanos == DatabaseOutage.NEVER) {
-                    return "not back";
+                    return "not recovered";
                 }
                 maxDelayNanos = Math.max(maxDelayNanos, Math.max(0, recoveredNanos - outage.withoutCacheNanos()));
             }
@@ -164,7 +164,7 @@ public record DatabaseResult(
                 .filter(kind -> violationCount(cache, kind) > 0)
                 .map(kind -> kind.formatCount(violationCount(cache, kind)))
                 .collect(Collectors.joining(", "));
-        return summary.isEmpty() ? "nothing old" : summary;
+        return summary.isEmpty() ? "no stale data" : summary;
     }
 
     /** The result as rows of a table, the verdicts first: a cell for each cache. */
@@ -186,47 +186,50 @@ public record DatabaseResult(
                     cache -> violationCount(cache, kind) > 0);
         }
         table.addStatistic(
-                "writers back later than without a cache",
-                "The most after a fault of the database that came alone, or after which they were late. It should be under 2 s on an idle machine, and is no part of the verdict. Writers are back when each has"
-                        + " finished two transactions and none stalls afterwards.",
+                "extra writer recovery time vs. no cache",
+                "Maximum over the database faults that overlapped no other fault or had a slow recovery. Expected"
+                        + " to be under 2 s on an idle machine; does not affect the verdict. Writers have recovered"
+                        + " once each has completed two transactions and none stalls afterwards.",
                 this::formatMaxRecoveryDelay);
         table.addCount(
-                "  transactions refused after that",
-                "Transactions that failed although those 2 s were over. No part of the verdict.",
+                "  transactions rejected after 2 s",
+                "Transactions that failed after the 2 s recovery period. Does not affect the verdict.",
                 cache -> cache.figures().refused());
         table.addCount(
-                "old reads that are allowed",
-                "Older than a commit that had ended before the read began, but the cache had not been told yet, a near cache's"
-                        + " lease or the bound had not run out, or a failover had just lost the notification.",
+                "permitted stale reads",
+                "The read missed an earlier commit, but the cache had not been invalidated yet, a near cache's"
+                        + " lease or the staleness bound had not expired, or a failover had just lost the"
+                        + " invalidation.",
                 cache -> cache.figures().allowed());
         table.addCount("reads", cache -> cache.figures().reads());
         table.addStatistic(
                 "  from Redis", cache -> Formats.percent(cache.figures().hits()));
         table.addStatistic(
-                "  from Redis, outside of faults",
+                "  from Redis, without faults",
                 cache -> Formats.percent(cache.figures().calmHits()));
         table.addCount("  from a near cache", cache -> cache.figures().nearHits());
         table.addCount(
-                "  from a replica of the database",
-                "The caller's own load went to a replica. Such a read is judged like all others.",
+                "  from a database replica",
+                "The caller's cache miss was loaded from a database replica. These reads are checked like all others.",
                 cache -> cache.figures().fromReplica());
         table.addCount(
-                "    old, and excused",
-                "Not among the old reads: an older release returned it, or \"soon equal\" counted it while its pod could reach only the replica.",
+                "    stale, but exempt",
+                "Not counted as stale reads: an older Lockstep version returned the value, or a \"soon equal\""
+                        + " cache did while its pod could reach only the replica.",
                 cache -> cache.figures().excused());
         table.addCount("values refreshed ahead", cache -> cache.figures().refreshes());
         table.addCount("transactions committed", cache -> cache.figures().commits());
-        table.addCount("calls failed", cache -> cache.figures().failed());
+        table.addCount("failed calls", cache -> cache.figures().failed());
         // part() is the latency that the cache added to a transaction.
         table.addStatistic(
-                "the cache's part of a commit, median",
-                "What the cache does before a commit and after it. Waits for locks of the application's rows are not in it.",
+                "cache overhead per commit, median",
+                "Time spent in the cache before and after a commit, excluding waits for the application's row locks.",
                 cache -> formatMillis(cache.figures().part().median()));
         table.addStatistic(
-                "  99% outside of faults",
+                "  p99 without faults",
                 cache -> formatMillis(cache.figures().part().p99()));
         table.addStatistic(
-                "  longest", cache -> formatMillis(cache.figures().part().longest()));
+                "  max", cache -> formatMillis(cache.figures().part().longest()));
         return table;
     }
 
@@ -276,7 +279,7 @@ public record DatabaseResult(
     private static String describeOutage(DatabaseOutage outage) {
         StringBuilder text = new StringBuilder(
                 DatabaseFaultTable.description(outage.kind()) + " at " + Formats.timestamp(outage.fromNanos())
-                        + (outage.isAlone() ? "" : ", beside another fault") + ": writers back without a cache "
+                        + (outage.isAlone() ? "" : ", overlapping another fault") + ": time until writers recovered: no cache "
                         + formatRecoveryTime(outage, outage.withoutCacheNanos()));
         outage.backNanos()
                 .forEach((cache, recoveredNanos) ->
@@ -286,14 +289,14 @@ public record DatabaseResult(
 
     private static String formatRecoveryTime(DatabaseOutage outage, long recoveredNanos) {
         return recoveredNanos == DatabaseOutage.NEVER
-                ? "not at all"
-                : "after " + Formats.millis(recoveredNanos - outage.healedNanos());
+                ? "never"
+                : Formats.millis(recoveredNanos - outage.healedNanos());
     }
 
     /** One sentence for each fault of a pod. */
     List<String> podFaultLines() {
         return podFaults.stream()
-                .map(fault -> "pod " + fault.pod() + " " + DatabaseFaultTable.description(fault.kind()) + " from "
+                .map(fault -> "pod " + fault.pod() + ": " + DatabaseFaultTable.description(fault.kind()) + " from "
                         + Formats.timestamp(fault.fromNanos()) + " to " + Formats.timestamp(fault.healedNanos()))
                 .toList();
     }

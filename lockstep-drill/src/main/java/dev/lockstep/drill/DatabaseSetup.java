@@ -60,24 +60,24 @@ public record DatabaseSetup(
     public DatabaseSetup {
         DrillSettings.require(
                 databaseBin == null || pgpoolBin == null,
-                "Pgpool-II needs PostgreSQL; leave out --database-bin or --pgpool-bin");
+                "Pgpool-II requires PostgreSQL; remove --database-bin or --pgpool-bin");
         DrillSettings.require(
                 driver == null || databaseBin != null,
-                "the driver of PostgreSQL comes along; leave out --database-driver, or add --database-bin");
+                "The PostgreSQL driver is bundled; remove --database-driver, or add --database-bin");
         DrillSettings.require(
                 !faults.contains(DatabaseFault.STALE_ADDRESS) || faults.contains(DatabaseFault.SWITCHOVER),
-                "stale-address follows a switchover; add switchover to --database-faults");
+                "The fault stale-address requires a switchover; add switchover to --database-faults");
         DrillSettings.require(
                 follow
                         || !(faults.contains(DatabaseFault.KILL_FOLLOWER)
                                 || faults.contains(DatabaseFault.CUT_FOLLOWERS)),
-                "kill-follower and cut-followers need a followed cache; add --follow");
+                "The faults kill-follower and cut-followers require a cache that follows the change log; add --follow");
         DrillSettings.require(
                 pgpoolBin == null || !(follow || faults.contains(DatabaseFault.WAITING_REPLICA)),
-                "--follow and waiting-replica need a direct address of the database; leave out --pgpool-bin");
+                "--follow and waiting-replica require a direct database connection; remove --pgpool-bin");
         DrillSettings.require(
                 olderRelease == null || !follow,
-                "an older release follows no log; leave out --older-release or --follow");
+                "--older-release cannot be combined with --follow; remove one of them");
         if (follow && driver != null) {
             BinlogJars.findNextTo(driver); // fails before any server starts
         }

@@ -11,17 +11,17 @@ import java.util.List;
  */
 public enum Disagreement {
     OLD_READ(
-            "old reads",
-            "old read",
-            "A read got an older value than one that it had to see: its commit had ended before the read began."),
+            "stale reads",
+            "stale read",
+            "A read missed a commit that had completed before the read started."),
     LEFT_OLD(
-            "keys left old",
-            "key left old",
-            "At the end, when everybody had been quiet for a moment, a read got an older value than it had to."),
+            "keys left stale",
+            "key left stale",
+            "A read still returned a stale value at the end of the drill, after all activity had stopped."),
     NEVER_COMMITTED(
-            "reads of what was never committed",
-            "read of what was never committed",
-            "A read got a value that no transaction had committed.");
+            "uncommitted reads",
+            "uncommitted read",
+            "A read returned a value that no transaction had committed.");
 
     private final String title;
     private final String singular;

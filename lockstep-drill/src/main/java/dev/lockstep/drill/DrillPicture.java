@@ -91,8 +91,8 @@ public final class DrillPicture {
         long failed = client.figures().callsFailed();
         return List.of(
                 new Statistic("old", Formats.number(stale), stale == 1 ? "stale read" : "stale reads"),
-                new Statistic("none", formatSeconds(client.figures().writes().stall()), "without a write"),
-                new Statistic("", Formats.number(failed), failed == 1 ? "call failed" : "calls failed"));
+                new Statistic("none", formatSeconds(client.figures().writes().stall()), "write outage"),
+                new Statistic("", Formats.number(failed), failed == 1 ? "failed call" : "failed calls"));
     }
 
     private String draw() {
@@ -146,7 +146,7 @@ public final class DrillPicture {
                 MARGIN, verdict, Headline.of(result).substring(verdict.length()));
         svg.add(
                 "<text class=\"wide\" x=\"%.0f\" y=\"59\">%s</text>",
-                MARGIN, "All clients at once, on the same servers. A stale read misses the client's own write.");
+                MARGIN, "Clients run concurrently on the same servers. A stale read misses the client's own write.");
     }
 
     /** Draws a line from below the fault's name through the rows of every client. */

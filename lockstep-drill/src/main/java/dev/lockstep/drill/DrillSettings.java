@@ -85,10 +85,6 @@ public record DrillSettings(
             return EnumIds.of(this);
         }
 
-        String withArticle() {
-            return (this == ENDPOINT ? "an " : "a ") + id();
-        }
-
         /**
          * Reads an {@link #id}.
          *
@@ -96,7 +92,7 @@ public record DrillSettings(
          */
         public static Topology parse(String id) {
             return EnumIds.parse(
-                    id, List.of(values()), "the topology must be sentinel, cluster or endpoint; got '" + id + "'");
+                    id, List.of(values()), "Invalid topology '" + id + "': expected sentinel, cluster or endpoint");
         }
     }
 
@@ -113,30 +109,30 @@ public record DrillSettings(
         public static final Load USUAL = new Load(16, 2_000, Duration.ofSeconds(5));
 
         public Load {
-            require(threads >= 4 && threads <= 256, "threads must be 4 to 256; got " + threads);
-            require(rate >= 10 && rate <= 100_000, "rate must be 10 to 100000 calls/s; got " + rate);
+            require(threads >= 4 && threads <= 256, "The number of threads must be between 4 and 256, but was " + threads);
+            require(rate >= 10 && rate <= 100_000, "The rate must be between 10 and 100000 calls/s, but was " + rate);
             require(
                     timeout.toMillis() >= 100 && timeout.toSeconds() <= 60,
-                    "the timeout of a call must be 100 ms to 60 s; got " + Formats.duration(timeout));
+                    "The call timeout must be between 100ms and 60s, but was " + Formats.duration(timeout));
         }
     }
 
     public DrillSettings {
-        require(!faults.isEmpty(), "a drill needs at least one fault to draw from");
+        require(!faults.isEmpty(), "A drill requires at least one fault");
         require(
                 duration.toSeconds() >= 5 && duration.toHours() <= 1,
-                "the duration must be 5 s to 1 h; got " + Formats.duration(duration));
+                "The duration must be between 5s and 1h, but was " + Formats.duration(duration));
         for (FaultKind fault : faults) {
             require(
                     FaultTable.of(fault).appliesTo(topology),
-                    fault.id() + " cannot be applied to " + topology.withArticle());
+                    fault.id() + " is not supported with --topology " + topology.id());
         }
         require(
                 (endpoint != null) == (topology == Topology.ENDPOINT),
-                "a model of an endpoint goes with the topology endpoint, and with no other; got " + topology.id());
+                "An endpoint model must be set if and only if the topology is endpoint; the topology is " + topology.id());
         require(
                 !isDemo || (isStory && topology == Topology.SENTINEL),
-                "the demo has a fixed schedule and the topology sentinel; use DrillSettings.demo()");
+                "The demo requires its fixed schedule and the sentinel topology; use DrillSettings.demo()");
         faults = EnumSet.copyOf(faults);
     }
 

@@ -16,37 +16,37 @@ import java.util.stream.Collectors;
  */
 public enum FaultKind {
     // Each constant has a row in FaultTable. Schedules depend on the order of these, so add a new one at the end.
-    KILL_PRIMARY("killed, back after the failover"),
-    FREEZE_PRIMARY("frozen past a failover, then thawed"),
-    PAUSE_PRIMARY("frozen for less than a failover"),
-    RESTART_PRIMARY("killed and started again at once"),
-    EMPTY_PRIMARY("killed and started again at once without its data"),
-    KILL_REPLICA("killed, back later"),
-    PAUSE_REPLICA("frozen, then thawed"),
-    EMPTY_REPLICA("killed, back without its data"),
-    ADD_REPLICA("joins"),
-    REMOVE_REPLICA("leaves for good, another joins"),
-    KILL_SENTINEL("killed, back later"),
-    PAUSE_SENTINEL("frozen, then thawed"),
-    CUT_APP_PRIMARY("cut off from the application"),
-    CUT_APP_REPLICA("cut off from the application"),
-    CUT_PRIMARY_REPLICA("cut off from the primary"),
-    SLOW_APP_PRIMARY("every byte from and to the application late"),
-    SLOW_PRIMARY_REPLICA("every byte from the primary late"),
-    ISOLATE_PRIMARY("alone behind a partition, past a failover"),
-    ISOLATE_PRIMARY_AND_REPLICA("behind a partition together, past a failover"),
-    KILL_PRIMARY_AND_REPLICA("killed together, back after the failover"),
-    SWITCHOVER("made primary as planned"),
-    PROMOTE_REPLICA("promoted while its primary lives"),
-    MOVE_SLOTS("moved to another shard while in use"),
-    SWALLOW_APP_PRIMARY("connections of the application swallow everything, and stay open"),
-    LOSE_WRITES("killed 300 ms after its replicas had stopped following, back after the failover"),
-    GUARDED_EMPTY_PRIMARY("killed and started again without its data, through the guard"),
-    UNGUARDED_EMPTY_PRIMARY("killed and started again without its data, and without the guard"),
-    PAUSE_APP("frozen as by a garbage collection, then thawed"),
+    KILL_PRIMARY("killed, restarted after failover"),
+    FREEZE_PRIMARY("paused long enough to trigger a failover"),
+    PAUSE_PRIMARY("paused briefly, below the failover timeout"),
+    RESTART_PRIMARY("killed and restarted immediately"),
+    EMPTY_PRIMARY("killed and restarted immediately with no data"),
+    KILL_REPLICA("killed, restarted later"),
+    PAUSE_REPLICA("paused, then resumed"),
+    EMPTY_REPLICA("killed and restarted with no data"),
+    ADD_REPLICA("added as a replica"),
+    REMOVE_REPLICA("removed and replaced by a new replica"),
+    KILL_SENTINEL("killed, restarted later"),
+    PAUSE_SENTINEL("paused, then resumed"),
+    CUT_APP_PRIMARY("partitioned from the application"),
+    CUT_APP_REPLICA("partitioned from the application"),
+    CUT_PRIMARY_REPLICA("partitioned from the primary"),
+    SLOW_APP_PRIMARY("application traffic delayed"),
+    SLOW_PRIMARY_REPLICA("replication delayed"),
+    ISOLATE_PRIMARY("isolated long enough to trigger a failover"),
+    ISOLATE_PRIMARY_AND_REPLICA("isolated together long enough to trigger a failover"),
+    KILL_PRIMARY_AND_REPLICA("killed together, restarted after failover"),
+    SWITCHOVER("promoted in a planned switchover"),
+    PROMOTE_REPLICA("promoted while its primary is still running"),
+    MOVE_SLOTS("migrated to another shard under load"),
+    SWALLOW_APP_PRIMARY("application traffic blackholed, connections left open"),
+    LOSE_WRITES("killed 300 ms after replication was interrupted, restarted after failover"),
+    GUARDED_EMPTY_PRIMARY("killed and restarted with no data, using the guard script"),
+    UNGUARDED_EMPTY_PRIMARY("killed and restarted with no data, without the guard script"),
+    PAUSE_APP("paused (simulated GC pause), then resumed"),
     /** Needs Valkey 9 or Redis 8.4, as does the next. */
-    ATOMIC_MOVE("moved to another shard by an atomic migration"),
-    CANCELLED_MOVE("copied to another shard by an atomic migration, which is then cancelled");
+    ATOMIC_MOVE("migrated atomically to another shard"),
+    CANCELLED_MOVE("atomic migration to another shard started, then cancelled");
 
     private final String description;
 
@@ -91,7 +91,7 @@ public enum FaultKind {
             return all(topology);
         }
         Set<FaultKind> known = applicableTo(topology);
-        String messageSuffix = " of " + topology.withArticle() + ". Known are: all, "
+        String messageSuffix = " for --topology " + topology.id() + ". Valid faults: all, "
                 + EnumIds.list(known).replace(",", ", ");
         Set<FaultKind> kinds = EnumSet.noneOf(FaultKind.class);
         for (String id : list.split(",", -1)) {

@@ -12,8 +12,13 @@ package dev.lockstep.drill;
 public record FaultWindow(
         FaultKind kind, String target, int shard, long fromNanos, long healedNanos, long settledNanos) {
 
-    /** Such as {@code node-1 killed, back after the failover}. */
+    /** Such as {@code node-1: killed, restarted after failover}. */
     public String text() {
-        return target + " " + kind.what();
+        // The target of a slow link ends with the delay, as in "node-2 (200 ms)".
+        int delay = target.endsWith(" ms)") ? target.lastIndexOf(" (") : -1;
+        return delay < 0
+                ? target + ": " + kind.what()
+                : target.substring(0, delay) + ": " + kind.what() + " by "
+                        + target.substring(delay + 2, target.length() - 1);
     }
 }

@@ -17,16 +17,16 @@ import java.util.List;
 public final class Report {
 
     private static final String VERDICT_EXPLANATION =
-            "VALID: every promise was kept and the drill saw enough to say so. INVALID: a promise was "
-                    + "broken, evidence below. UNKNOWN: nothing broken was seen, but a fault met fewer than 200 "
-                    + "calls, or something else was not seen. Lost writes count for the verdict only where durable "
-                    + "writes promise otherwise. A control never made these promises: its "
-                    + "column shows what the same application meets without them. A dash means that there was nothing to "
-                    + "check, as for a feature that the client does not use.";
+            "VALID: all guarantees held, with enough evidence to confirm it. INVALID: a guarantee was violated; see"
+                    + " the evidence below. UNKNOWN: no violation was found, but a fault overlapped fewer than 200"
+                    + " calls, or other evidence is missing. Lost writes affect the verdict only if they violate"
+                    + " the guarantee of durable writes. A baseline client does not make these guarantees: its"
+                    + " column shows what the same application experiences without them. A dash means that there"
+                    + " was nothing to check, for example because the client does not use the feature.";
 
     private static final String REPRODUCIBILITY_NOTE =
-            "The seed decides the schedule of faults and every call of the workload. Servers and threads "
-                    + "keep their own time, so two runs differ by milliseconds.";
+            "The seed determines the fault schedule and every call of the workload. Server and thread timing is not"
+                    + " deterministic, so two runs differ by milliseconds.";
 
     private Report() {}
 
@@ -35,21 +35,21 @@ public final class Report {
         ReportPage page =
                 new ReportPage(result.verdict(), Headline.of(result), Headline.lead(result), describeSetup(result));
         ResultTable<ClientResult> table = ClientTable.of(result);
-        page.addTile("Broken promises", table, client -> Formats.number(client.violations()));
+        page.addTile("Guarantee violations", table, client -> Formats.number(client.violations()));
         page.addTile(
-                "Calls failed", table, client -> Formats.number(client.figures().callsFailed()));
+                "Failed calls", table, client -> Formats.number(client.figures().callsFailed()));
         page.addTile(
-                "Longest time without a write",
+                "Longest write outage",
                 table,
                 client -> Formats.millis(client.figures().writes().stall()));
         page.addTile(
-                "Longest time without a read",
+                "Longest read outage",
                 table,
                 client -> Formats.millis(client.figures().reads().stall()));
 
         page.setTimeline(TimelinePicture.render(result), result.faults());
-        page.addLegendEntry("var(--bad)", "below the line: calls failed; above: promises broken");
-        page.addLegendEntry("var(--catching)", "below the line: " + Formats.UNCONFIRMED_LABEL);
+        page.addLegendEntry("var(--bad)", "below the axis: failed calls; above: guarantee violations");
+        page.addLegendEntry("var(--catching)", "below the axis: " + Formats.UNCONFIRMED_LABEL);
 
         page.setResults(table.html(), VERDICT_EXPLANATION);
         result.clients().forEach(client -> addEvidence(page, client));
@@ -73,11 +73,11 @@ public final class Report {
         DrillSettings.Load load = result.settings().load();
         DrillEndpoint endpoint = result.settings().endpoint();
         return result.servers().get(0) + " · " + result.settings().topology().id()
-                + (endpoint == null ? "" : ", a model of " + endpoint.id()) + " · "
+                + (endpoint == null ? "" : ", simulating " + endpoint.id()) + " · "
                 + (result.settings().isStory() ? "fixed schedule" : "random schedule")
                 + ", seed " + result.settings().seed() + " · " + Formats.seconds(result.lengthNanos()) + " of load · "
                 + load.threads() + " threads and " + Formats.number(load.rate())
-                + " calls/s per client, all at once on the same servers · calls time out after "
+                + " calls/s per client, running concurrently on the same servers · calls time out after "
                 + Formats.duration(load.timeout());
     }
 
@@ -88,10 +88,10 @@ public final class Report {
     private static void addEvidence(ReportPage page, ClientResult client) {
         String name = client.name();
         if (client.verdict().kind() == Verdict.Kind.UNKNOWN) {
-            client.verdict().reasons().forEach(reason -> page.addEvidence(name, "not known", List.of(reason)));
+            client.verdict().reasons().forEach(reason -> page.addEvidence(name, "inconclusive", List.of(reason)));
         }
         if (!client.notJudged().isEmpty()) {
-            page.addEvidence(name, "not promised at this endpoint", ClientTable.uncheckedPromiseNotes(client));
+            page.addEvidence(name, "not guaranteed with this endpoint", ClientTable.uncheckedPromiseNotes(client));
         }
         for (Finding finding : client.findings()) {
             List<String> occurrences =
@@ -101,14 +101,14 @@ public final class Report {
         long failed = client.figures().callsFailed();
         if (failed > 0) {
             page.addCollapsedEvidence(
-                    name + ": " + Formats.number(failed) + " calls failed",
+                    name + ": " + Formats.count(failed, "failed call"),
                     "",
                     List.of(ClientTable.formatFailures(client.figures())));
         }
         if (client.violations() == 0 && client.verdict().kind() == Verdict.Kind.VALID) {
             long judged = client.findings().stream().mapToLong(Finding::judged).sum();
             page.addEvidence(
-                    name + ": nothing to show", Formats.number(judged) + " judgements, no broken promise", List.of());
+                    name + ": no violations", Formats.count(judged, "check") + " passed", List.of());
         }
     }
 }

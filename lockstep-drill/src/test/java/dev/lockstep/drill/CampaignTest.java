@@ -48,7 +48,7 @@ class CampaignTest {
 
         assertThat(entries).extracting(Campaign.Entry::verdict).containsOnly(Verdict.Kind.UNKNOWN);
         assertThat(Campaign.summary(entries))
-                .contains("seed 6  The drill failed: no server  Again: lockstep drill --seed 6 --duration 60s");
+                .contains("seed 6  The drill failed: no server  Rerun: lockstep drill --seed 6 --duration 60s");
     }
 
     @Test
@@ -105,7 +105,7 @@ class CampaignTest {
                 .isThrownBy(() -> campaign(
                         DrillSettings.random(SENTINEL, 5).withDuration(Duration.ofSeconds(35)), 1, new ArrayList<>()))
                 .withMessageContaining(
-                        "results.tsv has the result of other settings for seed 5: lockstep drill --seed 5")
+                        "results.tsv contains a result with different settings for seed 5: lockstep drill --seed 5")
                 .withMessageContaining("--out");
     }
 }

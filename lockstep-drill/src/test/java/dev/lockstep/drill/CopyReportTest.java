@@ -48,11 +48,11 @@ class CopyReportTest {
     void saysWhatWasDoneAndThatNothingIsWrong() {
         assertThat(good.headline())
                 .isEqualTo(
-                        "The copy from sentinel to cluster is equal: 20,000 keys after 4,000 writes, 2 faults, 2 copiers"
-                                + " killed, 1 of them in the full copy.");
+                        "The copy from sentinel to cluster matches the source: 20,000 keys after 4,000 writes, 2"
+                                + " faults and 2 kills of the sync process (1 during the full copy).");
         assertThat(good.faultsInShort()).isEqualTo("kill-copier@full-copy,kill-source@live,1*kill-copier@meanwhile");
         assertThat(CopyReport.html(good))
-                .contains("VALID", "source node-1", "Nothing to show", "lockstep drill --workload sync --seed 7")
+                .contains("VALID", "source node-1", "No violations", "lockstep drill --workload sync --seed 7")
                 .doesNotContain("{{")
                 .doesNotContain("http:", "https:", "src=");
     }
@@ -60,8 +60,8 @@ class CopyReportTest {
     @Test
     void aCopyThatHasCaughtUpDoesNotReadAsOneThatIsBehind() {
         CopyResult caughtUp = result(good.verdict(), new Judged("in step at the end", 1, 0, List.of()));
-        assertThat(caughtUp.text()).contains("copies that were still behind at the end: 0 of 1");
-        assertThat(CopyReport.html(caughtUp)).contains("copies that were still behind at the end");
+        assertThat(caughtUp.text()).contains("copies still lagging at the end: 0 of 1");
+        assertThat(CopyReport.html(caughtUp)).contains("copies still lagging at the end");
     }
 
     @Test

@@ -41,7 +41,7 @@ class DrillSettingsTest {
     void namesTheKnownFaultsIfOneIsNot() {
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> FaultKind.parse("kill-primary,meteor", SENTINEL))
-                .withMessageStartingWith("Unknown fault 'meteor' of a sentinel. Known are: all, kill-primary, ");
+                .withMessageStartingWith("Unknown fault 'meteor' for --topology sentinel. Valid faults: all, kill-primary, ");
     }
 
     @Test
@@ -50,7 +50,7 @@ class DrillSettingsTest {
         assertThat(FaultKind.all(CLUSTER)).contains(FaultKind.MOVE_SLOTS).doesNotContain(FaultKind.KILL_SENTINEL);
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> FaultKind.parse("kill-sentinel", CLUSTER))
-                .withMessageStartingWith("Unknown fault 'kill-sentinel' of a cluster. Known are: all, kill-primary, ");
+                .withMessageStartingWith("Unknown fault 'kill-sentinel' for --topology cluster. Valid faults: all, kill-primary, ");
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> DrillSettings.random(SENTINEL, 1).withFaults(EnumSet.of(FaultKind.MOVE_SLOTS)));
     }
@@ -59,11 +59,11 @@ class DrillSettingsTest {
     void refusesWhatCannotBeADrill() {
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> DrillSettings.random(SENTINEL, 1).withDuration(Duration.ofSeconds(1)))
-                .withMessage("the duration must be 5 s to 1 h; got 1s");
+                .withMessage("The duration must be between 5s and 1h, but was 1s");
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> DrillSettings.random(SENTINEL, 1).withFaults(EnumSet.noneOf(FaultKind.class)));
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> new DrillSettings.Load(1, 100, Duration.ofSeconds(1)))
-                .withMessage("threads must be 4 to 256; got 1");
+                .withMessage("The number of threads must be between 4 and 256, but was 1");
     }
 }

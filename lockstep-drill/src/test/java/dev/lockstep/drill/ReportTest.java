@@ -19,8 +19,8 @@ class ReportTest {
         String text =
                 page.substring(page.indexOf("<main>")).replaceAll("<[^>]*>", "").strip();
 
-        assertThat(text).startsWith("VALIDLockstep kept every promise: ");
-        assertThat(text.lines().findFirst().orElse("")).endsWith("calls through 3 faults and 1 failover.");
+        assertThat(text).startsWith("VALIDLockstep met all guarantees: ");
+        assertThat(text.lines().findFirst().orElse("")).endsWith("calls across 3 faults and 1 failover.");
     }
 
     @Test
@@ -45,7 +45,7 @@ class ReportTest {
 
     @Test
     void showsTheEvidenceOfBrokenPromises() {
-        assertThat(page).contains("Plain Lettuce: own write not read").contains(", although session ");
+        assertThat(page).contains("Plain Lettuce: read-your-writes violation").contains(", although session ");
     }
 
     @Test

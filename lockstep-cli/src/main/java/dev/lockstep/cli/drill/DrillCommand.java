@@ -33,28 +33,28 @@ import picocli.CommandLine.Option;
 @Command(
         name = "drill",
         description = {
-            "Starts servers, kills some of them under load, and checks whether Lockstep kept its"
-                    + " promises. Plain Lettuce runs on the same servers as a control; with Sentinel, that is its MasterReplica.",
+            "Starts local servers, injects faults under load, and checks Lockstep's guarantees. Plain Lettuce"
+                    + " (MasterReplica with Sentinel) runs on the same servers as a baseline.",
             "",
-            "Without --seed, --duration or --faults the faults are always the same: a replica dies and returns, another one"
-                    + " joins, in a cluster slots move, and the primary is killed. With one of these options the faults"
-                    + " are drawn from the seed.",
+            "The default schedule is fixed: a replica is killed and restarted, a replica is added, slots are"
+                    + " migrated (cluster only), and the primary is killed. With --seed, --duration or --faults,"
+                    + " the schedule is random and determined by the seed.",
             "",
-            "With --topology endpoint the clients get only an address, which follows the primary as that of a managed service"
-                    + " does. The drill judges the promises that Lockstep makes there, and names the others.",
+            "With --topology endpoint, clients connect through one address that follows the primary, as with a"
+                    + " managed service. The drill checks the guarantees that apply there and lists the others.",
             "",
-            "With --workload sync it copies one deployment to another while the source is written to. It kills the copying"
-                    + " process again and again. At the end it orders a cut-over, and checks that both are equal.",
+            "With --workload sync, the drill copies one deployment to another under write load and repeatedly kills"
+                    + " the sync process. It then runs a cut-over and checks that source and target match.",
             "",
-            "With --workload database it starts a database, too, with caches in front of it. It checks whether a read ever gets"
-                    + " an older value than the database had, and shows what the usual ways to evict do meanwhile. The database and the"
-                    + " application's processes fail, too. Writers must come back, and the report says how soon they did."
+            "With --workload database, the drill also starts a database with caches in front of it, and fails the"
+                    + " database and the application processes too. It checks for stale reads, compares common"
+                    + " invalidation patterns, and reports how quickly writers recover."
         },
         footer = {
             "",
-            "Exit code 0: VALID, every promise was kept, or the copy is equal, or the caches were as promised.",
-            "Exit code 3: INVALID, with evidence in the report.",
-            "Exit code 1: UNKNOWN.",
+            "Exit code 0: VALID, all checks passed.",
+            "Exit code 3: INVALID, a check failed; see the report for evidence.",
+            "Exit code 1: UNKNOWN, the drill was inconclusive.",
             "",
             "  ${ROOT-COMMAND-NAME} drill --demo",
             "  ${ROOT-COMMAND-NAME} drill",
@@ -77,7 +77,7 @@ public final class DrillCommand implements Callable<Integer> {
     @Option(
             names = "--report",
             paramLabel = "FILE",
-            description = "Where to write the report, one HTML page; default ${DEFAULT-VALUE}.",
+            description = "Path of the HTML report. Default: ${DEFAULT-VALUE}.",
             order = 20)
     private Path report = Path.of("lockstep-drill.html");
 
@@ -85,21 +85,21 @@ public final class DrillCommand implements Callable<Integer> {
             names = "--picture",
             paramLabel = "FILE",
             description =
-                    "Also draw the drill as an SVG picture, light and dark, for a README or an incident's record.",
+                    "Also write the timeline as an SVG image (light and dark themes).",
             order = 20)
     private @Nullable Path picture;
 
     @Option(
             names = "--campaign",
             paramLabel = "N",
-            description = "Run N drills with consecutive seeds. Those whose results are in --out already are left out.",
+            description = "Run N drills with consecutive seeds, skipping those that already have results in --out.",
             order = 21)
     private @Nullable Integer campaignSize;
 
     @Option(
             names = "--out",
             paramLabel = "FOLDER",
-            description = "Where a campaign writes its reports and summary; default ${DEFAULT-VALUE}.",
+            description = "Directory for the reports and summary of a campaign. Default: ${DEFAULT-VALUE}.",
             order = 22)
     private Path out = Path.of("lockstep-drills");
 
@@ -160,20 +160,20 @@ public final class DrillCommand implements Callable<Integer> {
     private void checkPicture() {
         DrillOptions.Workload workload = options.workload();
         if (picture != null && workload != DrillOptions.Workload.CLIENT) {
-            throw new IllegalArgumentException("--picture means nothing with --workload " + workload.id()
-                    + "; the report has a picture of its own");
+            throw new IllegalArgumentException("--picture is not supported with --workload " + workload.id()
+                    + "; the report includes a timeline");
         }
         if (picture != null && campaignSize != null) {
             throw new IllegalArgumentException(
-                    "--picture means nothing with --campaign; run the one drill that it shall show");
+                    "--picture cannot be combined with --campaign; run a single drill instead");
         }
     }
 
     private static void checkFolder(String optionName, Path file) {
         Path folder = file.toAbsolutePath().getParent();
         if (folder == null || !Files.isWritable(folder)) {
-            throw new IllegalArgumentException("The " + optionName + " cannot be written to " + file
-                    + ": its folder does not exist or is not yours; name another file with --" + optionName);
+            throw new IllegalArgumentException("Cannot write the " + optionName + " to " + file
+                    + ": the directory does not exist or is not writable; choose another path with --" + optionName);
         }
     }
 
@@ -208,7 +208,7 @@ public final class DrillCommand implements Callable<Integer> {
             if (picture != null) {
                 stdout.line("Picture: " + picture.toAbsolutePath().toUri());
             }
-            stdout.line("Again:  " + drill.command().replace("lockstep drill", Output.commandName() + " drill"));
+            stdout.line("Rerun:  " + drill.command().replace("lockstep drill", Output.commandName() + " drill"));
         });
         return exitCode(List.of(drill.verdict().kind()));
     }

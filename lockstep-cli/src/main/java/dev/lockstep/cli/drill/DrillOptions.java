@@ -43,15 +43,15 @@ final class DrillOptions {
             names = "--workload",
             paramLabel = "WHAT",
             description =
-                    "client checks the promises of the client, sync whether a copy stays equal, database whether caches agree"
-                            + " with the database behind them; default client.",
+                    "What to test: client (its guarantees), sync (the copy matches the source) or database (caches"
+                            + " match the database). Default: client.",
             order = 0)
     private String workload = Workload.CLIENT.id();
 
     @Option(
             names = "--demo",
             description =
-                    "Compare Lockstep with Lettuce for half a minute, while replicas lag and the primary is killed.",
+                    "Run a 30-second comparison of Lockstep and Lettuce under replication lag and a primary failure.",
             order = 0)
     private boolean demo;
 
@@ -59,7 +59,7 @@ final class DrillOptions {
             names = "--topology",
             paramLabel = "KIND",
             description =
-                    "Which servers to start: sentinel, cluster, or endpoint for servers behind one address; default sentinel.",
+                    "Servers to start: sentinel, cluster, or endpoint (behind a single address). Default: sentinel.",
             order = 1)
     private @Nullable String topology;
 
@@ -67,8 +67,8 @@ final class DrillOptions {
             names = "--endpoint",
             paramLabel = "MODEL",
             description =
-                    "With --topology endpoint, how the address behaves: elasticache, azure, envoy, plain, or service for a"
-                            + " Kubernetes Service; default elasticache. An unknown name prints the whole list.",
+                    "Endpoint to simulate with --topology endpoint: elasticache, azure, envoy, plain or service"
+                            + " (Kubernetes). An unknown name prints the full list. Default: elasticache.",
             order = 1)
     private @Nullable String endpoint;
 
@@ -76,22 +76,22 @@ final class DrillOptions {
             names = "--source",
             paramLabel = "KIND",
             description =
-                    "With --workload sync, what to copy from: standalone, sentinel or cluster; by default the seed"
-                            + " decides.",
+                    "Source topology for --workload sync: standalone, sentinel or cluster. Default: chosen by the"
+                            + " seed.",
             order = 9)
     private @Nullable String source;
 
     @Option(
             names = "--target",
             paramLabel = "KIND",
-            description = "With --workload sync, what to copy to. Takes the same values as --source.",
+            description = "Target topology for --workload sync; same values as --source.",
             order = 10)
     private @Nullable String target;
 
     @Option(
             names = "--keys",
             paramLabel = "N",
-            description = "With --workload sync, how many keys the source holds before the copy begins.",
+            description = "Initial number of keys in the source for --workload sync.",
             order = 11)
     private @Nullable Integer keys;
 
@@ -99,8 +99,8 @@ final class DrillOptions {
             names = "--without-psync",
             paramLabel = "HOW",
             description =
-                    "With --workload sync, the source refuses PSYNC. HOW it tells which keys change: tracking, events or none."
-                            + " The faults are then a fixed set, and the default rate is 2000.",
+                    "With --workload sync, deny PSYNC on the source and detect changes by HOW: tracking, events or"
+                            + " none. Uses a fixed set of faults and a default rate of 2000.",
             order = 11)
     private @Nullable String withoutPsync;
 
@@ -108,8 +108,8 @@ final class DrillOptions {
             names = "--members",
             paramLabel = "N",
             description =
-                    "With --workload sync, how many processes share the copy of a cluster with two shards for each."
-                            + " The faults are then a fixed set for every 20s, and overlap.",
+                    "With --workload sync, the number of sync processes that share a cluster, two shards each. Uses"
+                            + " a fixed set of overlapping faults every 20s.",
             order = 11)
     private @Nullable Integer members;
 
@@ -117,9 +117,8 @@ final class DrillOptions {
             names = "--duration",
             paramLabel = "TIME",
             description =
-                    "How long to make calls, 5s to 1h; default 60s if faults are drawn. With --workload sync about how"
-                            + " long the faults go on, one every ten seconds; default 40s. With --workload database 10s to 1h;"
-                            + " default 30s.",
+                    "Duration of the load, 5s to 1h. Default: 60s with a random schedule. With --workload sync (one"
+                            + " fault every 10s; default 40s) or database (default 30s), at least 10s.",
             order = 2)
     private @Nullable Duration duration;
 
@@ -127,63 +126,65 @@ final class DrillOptions {
             names = "--faults",
             paramLabel = "LIST",
             description =
-                    "The faults to draw from, separated by commas; default all. With --workload sync the default is usual:"
-                            + " all but empty-source, exchange-source and those that cause lag; with --workload database all that strike a primary"
-                            + " or move slots. Atomic and cancelled moves must be named. An unknown name prints the list.",
+                    "Comma-separated faults to choose from; an unknown name prints the list. Default: all. With"
+                            + " --workload sync: usual (all except empty-source, exchange-source and lag faults)."
+                            + " With --workload database: primary faults and slot migrations. Atomic and cancelled"
+                            + " migrations run only if listed.",
             order = 3)
     private @Nullable String faults;
 
     @Option(
             names = "--seed",
             paramLabel = "N",
-            description = "Decides the faults and the workload. The same seed gives the same schedule; default 1.",
+            description = "Random seed for the faults and the workload. The same seed gives the same schedule. Default: 1.",
             order = 4)
     private @Nullable Long seed;
 
     @Option(
             names = "--rate",
             paramLabel = "N",
-            description = "Calls per second of each client; with --workload sync, writes per second.",
+            description = "Calls per second per client; with --workload sync, writes per second.",
             order = 5)
     private @Nullable Integer rate;
 
     @Option(names = "--threads", paramLabel = "N", description = "Threads per client.", order = 6)
     private @Nullable Integer threads;
 
-    @Option(names = "--timeout", paramLabel = "TIME", description = "How long one call may take.", order = 7)
+    @Option(names = "--timeout", paramLabel = "TIME", description = "Timeout of each call.", order = 7)
     private @Nullable Duration timeout;
 
     @Option(
             names = "--server-bin",
             paramLabel = "FILE",
             description =
-                    "The redis-server or valkey-server to run. Default: the Redis of a checkout; in a package, the one on the PATH.",
+                    "The redis-server or valkey-server binary to run. Default: the one on the PATH, or the bundled"
+                            + " Redis in a source checkout.",
             order = 8)
     private @Nullable Path serverBin;
 
     @Option(
             names = "--database-faults",
             paramLabel = "LIST",
-            description = "With --workload database, what happens to the database: end-connections, restart,"
-                    + " switchover; and to one process of the application: stale-address, stop-pod, cut-pod-redis,"
-                    + " cut-pod-database. Separated by commas, or none; default all of these. With --follow also"
-                    + " waiting-replica, kill-follower and cut-followers.",
+            description = "Comma-separated faults for --workload database, or none. Database: end-connections,"
+                    + " restart, switchover. Application process: stale-address, stop-pod, cut-pod-redis,"
+                    + " cut-pod-database. With --follow: also waiting-replica, kill-follower, cut-followers."
+                    + " Default: all.",
             order = 12)
     private @Nullable String databaseFaults;
 
     @Option(
             names = "--database-bin",
             paramLabel = "FILE",
-            description = "With --workload database, the server of MariaDB or MySQL to run instead of PostgreSQL."
-                    + " Needs --database-driver.",
+            description = "With --workload database, a MariaDB or MySQL server binary to run instead of PostgreSQL."
+                    + " Requires --database-driver.",
             order = 13)
     private @Nullable Path databaseBin;
 
     @Option(
             names = "--database-driver",
             paramLabel = "JAR",
-            description = "With --workload database, the JDBC driver for --database-bin. With --follow, its folder must"
-                    + " also have the jars of mysql-binlog-connector-java and zstd-jni.",
+            description = "JDBC driver for --database-bin. With --follow, its directory must also contain the"
+                    + " mysql-binlog-connector-java and zstd-jni jars.",
             order = 14)
     private @Nullable Path databaseDriver;
 
@@ -191,28 +192,30 @@ final class DrillOptions {
             names = "--pgpool-bin",
             paramLabel = "FILE",
             description =
-                    "With --workload database, the Pgpool-II to run in front of PostgreSQL. It sends reads to a replica.",
+                    "With --workload database, a Pgpool-II binary to run in front of PostgreSQL, routing reads to a"
+                            + " replica.",
             order = 15)
     private @Nullable Path pgpoolBin;
 
     @Option(
             names = "--older-release",
             paramLabel = "JAR",
-            description = "With --workload database, the lockstep.jar of an older release. It makes the tables"
-                    + " and runs half of the processes, as during a deployment.",
+            description = "With --workload database, the lockstep.jar of an older version. It creates the tables"
+                    + " and runs half of the processes, as in a rolling upgrade.",
             order = 16)
     private @Nullable Path olderRelease;
 
     @Option(
             names = "--no-controls",
-            description = "With --workload database, leave out the usual ways to evict, which lightens the load.",
+            description = "With --workload database, skip the baseline caches to reduce the load.",
             order = 17)
     private boolean noControls;
 
     @Option(
             names = "--follow",
             description =
-                    "With --workload database, drill a cache that follows the database's log. Its writers tell nobody.",
+                    "With --workload database, test a cache that is invalidated from the database's change log"
+                            + " instead of by its writers.",
             order = 17)
     private boolean follow;
 
@@ -222,15 +225,15 @@ final class DrillOptions {
                 .filter(known -> known.id().equals(workload))
                 .findFirst()
                 .orElseThrow(() -> new IllegalArgumentException(
-                        "the workload is client, sync or database; got '" + workload + "'"));
+                        "Invalid value '" + workload + "' for --workload: expected client, sync or database"));
     }
 
     /** Returns the settings for {@code --workload database}. Throws IllegalArgumentException for an invalid or inapplicable option. */
     DatabaseDrillSettings databaseSettings() {
         rejectSyncOptions();
-        rejectIfSet("--demo", demo ? true : null, "leave it out");
-        String advice = "the load is fixed, and the report says what it is";
-        rejectIfSet("--endpoint", endpoint, "leave it out");
+        rejectIfSet("--demo", demo ? true : null, "remove the option");
+        String advice = "this workload has a fixed load, which the report describes";
+        rejectIfSet("--endpoint", endpoint, "remove the option");
         rejectIfSet("--rate", rate, advice);
         rejectIfSet("--threads", threads, advice);
         rejectIfSet("--timeout", timeout, advice);
@@ -245,12 +248,12 @@ final class DrillOptions {
     private DatabaseSetup database() {
         if (databaseBin != null && databaseDriver == null) {
             throw new IllegalArgumentException(
-                    "--database-bin needs a JDBC driver, which does not come along because of its licence;"
+                    "--database-bin requires a JDBC driver, which is not bundled for licensing reasons;"
                             + " add --database-driver with the jar of mariadb-java-client or mysql-connector-j");
         }
         if (databaseBin == null && DrillOptions.class.getResource(POSTGRESQL_RESOURCE) == null) {
-            throw new IllegalArgumentException("--workload database needs PostgreSQL, which this package leaves out;"
-                    + " run it with the complete command: java -jar lockstep.jar drill --workload database");
+            throw new IllegalArgumentException("--workload database requires PostgreSQL, which this package does not include;"
+                    + " use the full jar: java -jar lockstep.jar drill --workload database");
         }
         // FOLLOWED and USUAL are the default setups with and without --follow.
         return new DatabaseSetup(
@@ -267,7 +270,7 @@ final class DrillOptions {
 
     private static @Nullable Path requireFile(String option, @Nullable Path file) {
         if (file != null && !Files.isRegularFile(file)) {
-            throw new IllegalArgumentException(option + " needs a file, and " + file + " is none; check the path");
+            throw new IllegalArgumentException("Invalid value for " + option + ": " + file + " is not a file");
         }
         return file;
     }
@@ -288,7 +291,7 @@ final class DrillOptions {
     }
 
     private void rejectSyncOptions() {
-        String advice = workload() == Workload.CLIENT ? "add --workload " + Workload.SYNC.id() : "leave it out";
+        String advice = workload() == Workload.CLIENT ? "add --workload " + Workload.SYNC.id() : "remove the option";
         rejectIfSet("--source", source, advice);
         rejectIfSet("--target", target, advice);
         rejectIfSet("--members", members, advice);
@@ -299,11 +302,11 @@ final class DrillOptions {
     /** Returns the settings for {@code --workload sync}. Throws IllegalArgumentException for an invalid or inapplicable option. */
     CopyDrillSettings copySettings() {
         rejectDatabaseOptions();
-        rejectIfSet("--demo", demo ? true : null, "leave it out");
+        rejectIfSet("--demo", demo ? true : null, "remove the option");
         rejectIfSet("--topology", topology, "use --source and --target");
-        rejectIfSet("--endpoint", endpoint, "leave it out");
-        rejectIfSet("--threads", threads, "one thread writes");
-        rejectIfSet("--timeout", timeout, "leave it out");
+        rejectIfSet("--endpoint", endpoint, "remove the option");
+        rejectIfSet("--threads", threads, "this workload has a single writer thread");
+        rejectIfSet("--timeout", timeout, "remove the option");
         CopyDrillSettings settings = CopyDrillSettings.random(seed == null ? 1 : seed);
         if (faults != null) {
             settings = settings.withFaults(CopyFault.parse(faults));
@@ -324,7 +327,7 @@ final class DrillOptions {
 
     private void rejectIfSet(String option, @Nullable Object value, String advice) {
         if (value != null) {
-            throw new IllegalArgumentException(option + " means nothing with --workload " + workload + "; " + advice);
+            throw new IllegalArgumentException(option + " is not supported with --workload " + workload + "; " + advice);
         }
     }
 
@@ -344,13 +347,14 @@ final class DrillOptions {
         if (demo) {
             if (!fixedScenario || kind != DrillSettings.Topology.SENTINEL) {
                 throw new IllegalArgumentException(
-                        "--demo has fixed servers and faults; leave out --topology, --seed, --duration, --faults and --campaign");
+                        "--demo uses fixed servers and faults; remove --topology, --seed, --duration, --faults and"
+                                + " --campaign");
             }
             settings = DrillSettings.demo();
         }
         if (endpoint != null) {
             if (kind != DrillSettings.Topology.ENDPOINT) {
-                throw new IllegalArgumentException("--endpoint needs --topology endpoint");
+                throw new IllegalArgumentException("--endpoint requires --topology endpoint");
             }
             settings = settings.withEndpoint(new DrillEndpoint(endpoint));
         }

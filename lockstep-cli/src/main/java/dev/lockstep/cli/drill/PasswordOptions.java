@@ -14,31 +14,29 @@ final class PasswordOptions {
             names = "--password",
             paramLabel = "SECRET",
             order = 11,
-            description = "Password of the data nodes. Other users can see it in the process list. It is better to set"
-                    + " REDISCLI_AUTH or to use --password-file.")
+            description = "Password for the data nodes. Visible to other users in the process list; prefer"
+                    + " REDISCLI_AUTH or --password-file.")
     private @Nullable String password;
 
     @Option(
             names = "--password-file",
             paramLabel = "FILE",
             order = 12,
-            description = "File with the password of the data nodes on its first line. Other users must not be"
-                    + " able to change it.")
+            description = "File whose first line is the password for the data nodes. Must not be writable by other users.")
     private @Nullable Path passwordFile;
 
     @Option(
             names = "--sentinel-password",
             paramLabel = "SECRET",
             order = 13,
-            description = "Password of the sentinels themselves.")
+            description = "Password for the sentinels.")
     private @Nullable String sentinelPassword;
 
     @Option(
             names = "--sentinel-password-file",
             paramLabel = "FILE",
             order = 14,
-            description = "File with the password of the sentinels on its first line. Other users must not be"
-                    + " able to change it.")
+            description = "File whose first line is the password for the sentinels. Must not be writable by other users.")
     private @Nullable Path sentinelPasswordFile;
 
     /** The data nodes' password: from the option, else from the file, else from the variable that redis-cli reads. */
@@ -49,7 +47,7 @@ final class PasswordOptions {
         if (given != null || inherited == null || inherited.isEmpty()) {
             return given;
         }
-        output.progress("The password of the data nodes is that of REDISCLI_AUTH.");
+        output.progress("Using the password from REDISCLI_AUTH for the data nodes.");
         return inherited;
     }
 
@@ -61,10 +59,10 @@ final class PasswordOptions {
     private static @Nullable String fromOptionOrFile(
             String option, @Nullable String value, @Nullable Path file, Output output) {
         if (value != null && file != null) {
-            throw new IllegalArgumentException(option + " and " + option + "-file are both given; give one of them");
+            throw new IllegalArgumentException(option + " and " + option + "-file are mutually exclusive; specify only one");
         }
         if (value != null) {
-            output.progress("Warning: a password after " + option + " can be seen by others in the process list; use "
+            output.progress("Warning: a password passed with " + option + " is visible to other users in the process list; use "
                     + option + "-file" + (option.equals("--password") ? " or REDISCLI_AUTH." : "."));
         }
         return file == null ? value : new SecretFile(option + "-file", file, "with " + option).read();

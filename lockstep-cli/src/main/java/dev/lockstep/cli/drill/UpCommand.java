@@ -22,16 +22,16 @@ import picocli.CommandLine.Parameters;
         name = "up",
         description = {
             "Starts real Redis servers on 127.0.0.1 until you press Ctrl-C.",
-            "The first line that it prints is their URI. When the command ends, for whatever reason, the servers stop"
-                    + " and their files are deleted, except those in --dir."
+            "The first line of output is their URI. When the command exits for any reason, the servers are stopped"
+                    + " and their files are deleted, unless --dir is set."
         },
         footer = {
             "",
-            "Kill or freeze any of the listed processes to see what happens. With sentinels, and in a cluster, a replica"
-                    + " takes over when its primary dies.",
+            "Kill or pause any of the listed processes to see what happens. With Sentinel or a cluster, a replica"
+                    + " is promoted when its primary fails.",
             "",
-            "The sentinels call the primary mymaster. They ask clients for a password only if you gave them one. The"
-                    + " shards of a cluster have equal numbers of slots.",
+            "The Sentinel master name is mymaster. Sentinels require a password only if you set one for them."
+                    + " Cluster slots are divided evenly among the shards.",
             "",
             "Examples:",
             "  ${ROOT-COMMAND-NAME} up sentinel",
@@ -54,17 +54,17 @@ public final class UpCommand implements Callable<Integer> {
             names = "--shards",
             paramLabel = "N",
             description =
-                    "Number of shards of the cluster. With fewer than 3, no replica can take over when a primary dies.",
+                    "Number of cluster shards. Automatic failover requires at least 3.",
             order = 0)
     private @Nullable Integer shards;
 
-    @Option(names = "--replicas", paramLabel = "N", description = "Number of replicas of each primary.", order = 1)
+    @Option(names = "--replicas", paramLabel = "N", description = "Number of replicas per primary.", order = 1)
     private @Nullable Integer replicas;
 
     @Option(
             names = "--sentinels",
             paramLabel = "N",
-            description = "Number of sentinels. A majority of them must agree to a failover.",
+            description = "Number of sentinels. A failover requires a majority of them.",
             order = 2)
     private @Nullable Integer sentinels;
 
@@ -72,9 +72,8 @@ public final class UpCommand implements Callable<Integer> {
             names = "--port",
             paramLabel = "PORT",
             description =
-                    "Port of the single server, of the first sentinel, or of the first node of the cluster. The other"
-                            + " sentinels or nodes use the next ports. Default: 6379, 26379 or 7000, or free ports if these are"
-                            + " in use.",
+                    "Port of the standalone server, the first sentinel or the first cluster node; the others use"
+                            + " consecutive ports. Default: 6379, 26379 or 7000, or free ports if these are in use.",
             order = 3)
     private @Nullable Integer port;
 
@@ -83,7 +82,7 @@ public final class UpCommand implements Callable<Integer> {
 
     @Option(
             names = "--tls",
-            description = "Accept only TLS connections. Certificates are made for these servers.",
+            description = "Accept only TLS connections, using generated certificates.",
             order = 15)
     private boolean tls;
 
@@ -91,14 +90,15 @@ public final class UpCommand implements Callable<Integer> {
             names = "--server-bin",
             paramLabel = "FILE",
             description =
-                    "The redis-server or valkey-server to run. Default: the Redis of a checkout; in a package, the one on the PATH.",
+                    "The redis-server or valkey-server binary to run. Default: the one on the PATH, or the bundled"
+                            + " Redis in a source checkout.",
             order = 20)
     private @Nullable Path serverBin;
 
     @Option(
             names = "--dir",
             paramLabel = "FOLDER",
-            description = "Folder for data, configuration and logs. It must be new or empty.",
+            description = "Directory for data, configuration and logs. Must be new or empty.",
             order = 21)
     private @Nullable Path dir;
 
@@ -121,7 +121,7 @@ public final class UpCommand implements Callable<Integer> {
         }
         if (sentinelPassword != null) {
             if (kind == UpKind.CLUSTER) {
-                throw common.usageError("A cluster has no sentinels, so there is no password of theirs");
+                throw common.usageError("A sentinel password cannot be used with a cluster, which has no sentinels");
             }
             plan.sentinelPassword(sentinelPassword);
         }
@@ -183,7 +183,7 @@ public final class UpCommand implements Callable<Integer> {
             }
             UpFacts facts = UpFacts.of(deployment, tls);
             output.result(facts, facts::print);
-            output.progress("Ctrl-C stops the servers" + (dir == null ? " and removes their files." : "."));
+            output.progress("Press Ctrl-C to stop the servers" + (dir == null ? " and delete their files." : "."));
             Thread.sleep(Long.MAX_VALUE);
         }
         return ExitCode.OK;

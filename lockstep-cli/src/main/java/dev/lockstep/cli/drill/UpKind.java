@@ -54,7 +54,7 @@ enum UpKind {
         if (port != null) {
             if (port > MAX_PORT - portCount + 1) {
                 throw new IllegalArgumentException("--port must be at most " + (MAX_PORT - portCount + 1) + " for "
-                        + portCount + " ports; got " + port);
+                        + portCount + " ports, but was " + port);
             }
             plan.port(port);
         } else if (defaultPortsAreFree(size)) {
@@ -75,21 +75,21 @@ enum UpKind {
         int portCount = portCount(size);
         String which = portCount == 1
                 ? "Port " + first + " is"
-                : "Of ports " + first + " to " + (first + portCount - 1) + " one is";
-        output.progress(which + " in use; taking free ports instead.");
+                : "One of the ports " + first + " to " + (first + portCount - 1) + " is";
+        output.progress(which + " in use; using free ports instead.");
         plan.port(0);
     }
 
     private void refuseOptionsOfOtherKinds(Size size) {
         String name = name().toLowerCase(Locale.ROOT);
         if (size.sentinels() != null && this != SENTINEL) {
-            throw new IllegalArgumentException("--sentinels does not go with " + name + "; use: up sentinel");
+            throw new IllegalArgumentException("--sentinels is not supported with " + name + "; use: up sentinel");
         }
         if (size.sentinels() != null && size.sentinels() < 1) {
-            throw new IllegalArgumentException("--sentinels must be at least 1; got " + size.sentinels());
+            throw new IllegalArgumentException("--sentinels must be at least 1, but was " + size.sentinels());
         }
         if (size.shards() != null && this != CLUSTER) {
-            throw new IllegalArgumentException("--shards does not go with " + name + "; use: up cluster");
+            throw new IllegalArgumentException("--shards is not supported with " + name + "; use: up cluster");
         }
     }
 
@@ -129,7 +129,7 @@ enum UpKind {
                 case "cluster" -> CLUSTER;
                 default ->
                     throw new TypeConversionException(
-                            "'" + text + "' cannot be started; expected standalone, sentinel or cluster");
+                            "Unknown topology '" + text + "': expected standalone, sentinel or cluster");
             };
         }
     }

@@ -55,7 +55,7 @@ class DrillIT {
                 .isEqualTo(-1);
         assertThat(report).content().contains(verdict);
         assertThat(picture).content().startsWith("<svg ").contains("Plain Lettuce", "stale reads");
-        assertThat(run.err()).contains("Starting servers ...", "Judging ...");
+        assertThat(run.err()).contains("Starting servers ...", "Checking results ...");
     }
 
     @Test

@@ -217,7 +217,7 @@ class UpIT {
         try (Child up = Child.start(temp, Map.of(), "up", "standalone")) {
             String uri = up.line();
             assertThat(uri).startsWith("redis://127.0.0.1:").isNotEqualTo("redis://127.0.0.1:" + UpKind.DEFAULT_PORT);
-            assertThat(up.err()).contains("Port 6379 is in use; taking free ports instead.");
+            assertThat(up.err()).contains("Port 6379 is in use; using free ports instead.");
             assertThat(up.end("TERM")).isZero();
         } finally {
             if (taken != null) {

@@ -55,7 +55,7 @@ final class AppliedTwiceChecker implements Checker {
                 violations.add(new Violation(
                         Anomaly.APPLIED_TWICE,
                         pushTimeNanos(history, key, element),
-                        "Element " + element + " was pushed once and stands more than once in " + key.name()));
+                        "Element " + element + " was pushed once but appears more than once in " + key.name()));
             }
         }
     }
@@ -82,7 +82,7 @@ final class AppliedTwiceChecker implements Checker {
                 checkSurplus(
                         call.value() - 1,
                         call.returnedNanos(),
-                        "INCR of " + key.name() + " answered " + call.value() + " at "
+                        "INCR of " + key.name() + " returned " + call.value() + " at "
                                 + Formats.timestamp(call.returnedNanos()),
                         violations);
                 highestValue = Math.max(highestValue, call.value());
@@ -93,7 +93,7 @@ final class AppliedTwiceChecker implements Checker {
             checkSurplus(
                     finalValue,
                     lastReturnNanos,
-                    "After the last call " + key.name() + " held " + finalValue,
+                    "After the last call, " + key.name() + " was " + finalValue,
                     violations);
         }
 
@@ -110,7 +110,7 @@ final class AppliedTwiceChecker implements Checker {
                 violations.add(new Violation(
                         Anomaly.APPLIED_TWICE,
                         atNanos,
-                        observation + ": " + (surplus - unknownIncrements) + " more than its only caller has called"));
+                        observation + ": " + (surplus - unknownIncrements) + " more than the INCR calls of its only writer account for"));
             }
             unknownIncrements = Math.max(0, unknownIncrements - surplus);
             highestValue = value;

@@ -103,14 +103,14 @@ final class AvailabilityChecker {
     }
 
     private static Violation violation(ProbedOutage.Read read, int checkCount) {
-        String outcome = read.failure() == null ? "returned only" : "ended with " + read.failure();
+        String outcome = read.failure() == null ? "did not return until " : "failed with " + read.failure();
         return new Violation(
                 Anomaly.READ_NOT_ANSWERED,
                 read.invokedNanos(),
-                "A read " + read.description() + " began at " + Formats.timestamp(read.invokedNanos()) + " and "
-                        + outcome + " at "
+                "A read " + read.description() + " started at " + Formats.timestamp(read.invokedNanos()) + " and "
+                        + outcome + (read.failure() == null ? "" : " at ")
                         + Formats.timestamp(read.returnedNanos())
-                        + ", although each replica was fresh enough, and answered " + checkCount
-                        + " later reads");
+                        + ", although every replica was within the staleness bound and served "
+                        + Formats.count(checkCount, "later read"));
     }
 }

@@ -87,7 +87,7 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
         try {
             preparedOutage = outage.prepare() ? outage : null;
         } catch (RedisException | LocalRedisException e) {
-            LOG.debug("Availability is not judged in this fault", e);
+            LOG.debug("Skipping the availability check for this fault", e);
         }
         if (preparedOutage == null) {
             outage.end();
@@ -109,7 +109,7 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
             thread.join(2 * TIMEOUT.toMillis());
             if (thread.isAlive()) {
                 throw new IllegalStateException(
-                        "A call outlived its timeout. It waits at " + List.of(thread.getStackTrace()));
+                        "A call is still blocked after its timeout. Stack trace: " + List.of(thread.getStackTrace()));
             }
         }
         return outages.stream()
@@ -271,7 +271,7 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
                     task.run();
                 } catch (RedisException e) {
                     sent = !(e instanceof NotSentException);
-                    LOG.debug("A call failed in the outage", e);
+                    LOG.debug("A call failed during the outage", e);
                 } finally {
                     if (sent) {
                         ended = true;
@@ -308,7 +308,7 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
                     failure = e.getClass().getSimpleName();
                 }
                 reads.add(new ProbedOutage.Read(
-                        "of the " + key + " key by " + viewName,
+                        "of the " + key + " key via " + viewName,
                         invokedNanos,
                         servers.nowNanos(),
                         failure,

@@ -66,7 +66,7 @@ public final class ClientExecution implements AutoCloseable {
             throws InterruptedException {
         if (!clients.equals(InProcessClients.DEFAULT_CLIENTS)
                 && Schedule.of(settings).pausesApplication()) {
-            throw new IllegalArgumentException("only the usual clients can run in a process of their own");
+            throw new IllegalArgumentException("Only the built-in clients can run in a separate process");
         }
         listener.onPhase("starting servers");
         try (ClientExecution execution = new ClientExecution(settings, clients, listener)) {
@@ -137,7 +137,7 @@ public final class ClientExecution implements AutoCloseable {
         application.finish();
         long endNanos = servers.nowNanos();
         servers.recover(faultLoop);
-        listener.onPhase("judging");
+        listener.onPhase("checking results");
         return buildResult(application.records(), probe == null ? List.of() : probe.finish(), faultLoop, endNanos);
     }
 

@@ -7,6 +7,7 @@ import dev.lockstep.drill.Figures;
 import dev.lockstep.drill.Finding;
 import dev.lockstep.drill.Verdict;
 import dev.lockstep.drill.internal.faults.FaultLoop;
+import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.topology.Promise;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -107,9 +108,9 @@ final class ClientJudge {
         for (Finding finding : findings) {
             int count = finding.violations().size();
             if (count > 0) {
-                invalidReasons.add(finding.anomaly().title() + ": " + count + " of " + finding.judged() + " judged");
+                invalidReasons.add(finding.anomaly().title() + ": " + count + " of " + finding.judged() + " checked");
             } else if (finding.judged() == 0 && applies(finding, history)) {
-                inconclusiveReasons.add("No call could show whether this happens: "
+                inconclusiveReasons.add("No calls were eligible for the check: "
                         + finding.anomaly().title());
             }
         }
@@ -133,22 +134,22 @@ final class ClientJudge {
             int minCallsToShard =
                     FaultLoop.MIN_CALLS_PER_FAULT / history.placement().shardCount();
             if (callsDuringFault.size() < FaultLoop.MIN_CALLS_PER_FAULT) {
-                inconclusiveReasons.add("Only " + callsDuringFault.size() + " calls fell into the fault \""
-                        + fault.text() + "\"; " + FaultLoop.MIN_CALLS_PER_FAULT + " are needed");
+                inconclusiveReasons.add("Too few calls during the fault \"" + fault.text() + "\": "
+                        + callsDuringFault.size() + ", but " + FaultLoop.MIN_CALLS_PER_FAULT + " are required");
             } else if (callsToShard < minCallsToShard) {
-                inconclusiveReasons.add("Only " + callsToShard + " calls of its shard fell into the fault \""
-                        + fault.text() + "\"; " + minCallsToShard + " are needed");
+                inconclusiveReasons.add("Too few calls to the affected shard during the fault \"" + fault.text()
+                        + "\": " + callsToShard + ", but " + minCallsToShard + " are required");
             }
         }
         if (conditions.behindEndpoint() && !wroteAfterTheFaults(history, conditions)) {
-            inconclusiveReasons.add("No write succeeded after the last fault, although the address led to the primary");
+            inconclusiveReasons.add("No write succeeded after the last fault, although the endpoint pointed to the primary");
         }
         if (conditions.replicaWasUp() && readsByReplica == 0 && history.guarantees(Promise.REPLICA_READS)) {
             inconclusiveReasons.add("No read was served by a replica, although one was up");
         }
         for (Map.Entry<Key.Type, Long> missing : countUnreadableKeys(history).entrySet()) {
             inconclusiveReasons.add(
-                    missing.getValue() + " keys (" + missing.getKey() + ") could not be read after the last call");
+                    Formats.count(missing.getValue(), "key") + " (" + missing.getKey() + ") could not be read after the last call");
         }
         return new Verdict(
                 inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);

@@ -61,7 +61,7 @@ record ClientRecord(
                 try {
                     valuesByKeyId.put(key.id(), parseNumbers(key, readValue(key, owner)));
                 } catch (LocalRedisException e) {
-                    LOG.warn("{} could not be read after the last call", key.name(), e);
+                    LOG.warn("Cannot read {} after the last call", key.name(), e);
                 }
             }
         }

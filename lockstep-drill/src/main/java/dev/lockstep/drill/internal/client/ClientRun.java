@@ -52,14 +52,14 @@ final class ClientRun implements AutoCloseable {
         for (Thread thread : threads) {
             thread.join(timeout.toMillis());
             if (thread.isAlive()) {
-                throw new IllegalStateException("A call of " + client.name() + " did not end within " + timeout
-                        + ", although each is bound to its timeout. It waits at "
+                throw new IllegalStateException("A call by " + client.name() + " did not complete within " + timeout
+                        + ", although every call has a timeout. Stack trace: "
                         + List.of(thread.getStackTrace()));
             }
         }
         for (ActorLoop worker : workers) {
             if (worker.failure() != null) {
-                throw new IllegalStateException("A thread of " + client.name() + " ended too soon", worker.failure());
+                throw new IllegalStateException("A worker thread of " + client.name() + " exited unexpectedly", worker.failure());
             }
         }
     }

@@ -24,8 +24,8 @@ import java.util.stream.Collectors;
 public final class ClientTable {
 
     private static final String UNCONFIRMED_MEANING =
-            "These writes were applied. They had asked to be told if a replica did not hold them in time. A client that"
-                    + " never asks has a dash.";
+            "These writes were applied on the primary, but the replicas did not confirm them in time. A dash means"
+                    + " that the client does not request confirmation.";
 
     private ClientTable() {}
 
@@ -39,28 +39,28 @@ public final class ClientTable {
                     client -> violationCell(client, anomaly),
                     client -> violationCount(client, anomaly) > 0);
         }
-        table.addStatistic("acknowledged INCR and RPUSH lost", client -> formatLost(client.figures()));
+        table.addStatistic("acknowledged INCR/RPUSH lost", client -> formatLost(client.figures()));
         table.addCount(
                 "  reported as lost but present", client -> client.figures().toldThere());
         table.addCount("calls", client -> client.figures().calls());
-        table.addCount("calls failed", client -> client.figures().callsFailed());
+        table.addCount("failed calls", client -> client.figures().callsFailed());
         table.addCount(
-                "  of them writes with unknown outcome",
+                "  writes with unknown outcome",
                 client -> client.figures().unknownOutcomes());
         table.addStatistic(
                 Formats.UNCONFIRMED_LABEL, UNCONFIRMED_MEANING, client -> formatUnconfirmed(client.figures()));
         table.addStatistic(
-                "longest time without a write",
+                "longest write outage",
                 client -> Formats.millis(client.figures().writes().stall()));
         table.addStatistic(
-                "longest time without a read",
+                "longest read outage",
                 client -> Formats.millis(client.figures().reads().stall()));
         table.addStatistic("longest call", client -> formatLongestCall(client.figures()));
         table.addStatistic(
-                "write, median and p99",
+                "write latency, median / p99",
                 client -> formatMedianAndP99(client.figures().writes()));
         table.addStatistic(
-                "read, median and p99",
+                "read latency, median / p99",
                 client -> formatMedianAndP99(client.figures().reads()));
         table.addStatistic("reads served by a replica", client -> formatReplicaReads(client.figures()));
         table.addCount("rollbacks reported", client -> client.figures().reportedRollbacks());
@@ -93,11 +93,11 @@ public final class ClientTable {
         long stale = violationCount(comparisonClient, Anomaly.OWN_WRITE_NOT_READ);
         // The first client is Lockstep.
         return table.text()
-                + "\nWith lagging replicas, a failover and a restart, Lockstep always read what it had written"
-                + (result.clients().get(0).figures().told() > 0 ? " or reported its loss" : "")
+                + "\nUnder replication lag, a failover and a restart, Lockstep always read its own writes"
+                + (result.clients().get(0).figures().told() > 0 ? " or reported them as lost" : "")
                 + (stale == 0
-                        ? ",\nand this time so did " + comparisonClient.name()
-                        : ",\nbut " + comparisonClient.name() + " got an older value " + Formats.count(stale, "time"))
+                        ? ",\nand in this run so did " + comparisonClient.name()
+                        : ",\nwhile " + comparisonClient.name() + " returned " + Formats.count(stale, "stale value"))
                 + ".\n";
     }
 
@@ -114,7 +114,7 @@ public final class ClientTable {
         List<String> sentences = new ArrayList<>();
         client.notJudged()
                 .forEach((promise, reason) ->
-                        sentences.add("Not judged, since " + reason + ": " + promise.description()));
+                        sentences.add("Not checked, because " + reason + ": " + promise.description()));
         if (client.notJudged().containsKey(Promise.LOSSES_REPORTED)) {
             sentences.add(
                     "A loss counts as \"" + Anomaly.LOSS_NOT_REPORTED.title() + "\" only if no failover explains it");

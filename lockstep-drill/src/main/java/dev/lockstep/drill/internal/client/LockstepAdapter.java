@@ -145,7 +145,7 @@ final class LockstepAdapter implements ClientAdapter {
         return List.of(
                 timeout,
                 "onRollback FAIL in every fourth session, REPORT in the others",
-                "every 200th call hands its session over as text",
+                "every 200th call passes its session on as a serialized token",
                 usesDurableWrites()
                         ? "every 50th call waits for " + ALL_REPLICAS + ", another one for " + ONE_REPLICA
                         : "ordinary writes instead of durable ones",

@@ -59,7 +59,7 @@ final class LossChecker implements Checker {
                             Anomaly.CONFIRMED_WRITE_LOST,
                             write.returnedNanos(),
                             "Element " + write.value() + " was confirmed by " + confirmedBy + " at "
-                                    + Formats.timestamp(write.returnedNanos()) + " and is not in " + key.name()));
+                                    + Formats.timestamp(write.returnedNanos()) + " but is missing from " + key.name()));
                 }
             }
             long reportedCount = history.reportedLossCount(key);
@@ -67,17 +67,17 @@ final class LossChecker implements Checker {
                 unreportedLosses.add(new Violation(
                         Anomaly.LOSS_NOT_REPORTED,
                         lost.get(lost.size() - 1).returnedNanos(),
-                        "Of " + key.name() + " " + lost.size() + " acknowledged writes are gone, and " + reportedCount
-                                + " were reported as lost"
-                                + (reportsLosses ? "" : "; no failover can have lost them all")));
+                        key.name() + ": " + Formats.count(lost.size(), "acknowledged write") + " lost, " + reportedCount
+                                + " reported as lost"
+                                + (reportsLosses ? "" : "; failovers cannot explain all of the losses")));
             }
             if (reportedCount > lost.size() && history.primaryChanges().isEmpty()) {
                 // A false report belongs to no single call, so its time is given as 0.
                 falseReports.add(new Violation(
                         Anomaly.LOSS_MADE_UP,
                         0,
-                        "Of " + key.name() + " " + reportedCount + " writes were reported as lost, and " + lost.size()
-                                + " are gone, while no primary was replaced"));
+                        key.name() + ": " + Formats.count(reportedCount, "write") + " reported as lost and " + lost.size()
+                                + " actually lost, although no failover occurred"));
             }
             acknowledgedCount += writes.count();
             confirmedCount += writes.all()

@@ -45,7 +45,7 @@ final class OlderValueChecker implements Checker {
             if (missedWrite != null) {
                 violations.add(violation(
                         missedWrite.returnedNanos(),
-                        "After the last call the primary held " + finalValues[0] + " in " + key.name(),
+                        "After the last call, the primary held " + finalValues[0] + " in " + key.name(),
                         missedWrite));
             }
         }
@@ -57,6 +57,6 @@ final class OlderValueChecker implements Checker {
                 Anomaly.OLDER_VALUE_RETURNED,
                 atNanos,
                 observation + ", although " + missedWrite.value() + " was confirmed at "
-                        + Formats.timestamp(missedWrite.returnedNanos()) + " and no failover can have lost it");
+                        + Formats.timestamp(missedWrite.returnedNanos()) + " and no failover could have lost that write");
     }
 }

@@ -39,11 +39,11 @@ record RecordedCall(
     String describe(Key key) {
         String route = switch (op) {
             case READ_PRIMARY -> " from the primary";
-            case READ_REPLICA -> " by replica()";
-            case READ_SESSION -> " by session()";
-            case READ_BOUNDED -> " bounded to " + actor.boundNanos() / 1_000_000 + " ms";
+            case READ_REPLICA -> " via replica()";
+            case READ_SESSION -> " via session()";
+            case READ_BOUNDED -> " with a staleness bound of " + actor.boundNanos() / 1_000_000 + " ms";
             case READ_NEAR -> " from the near cache";
-            case READ_NEAR_BOUNDED -> " from the near cache bounded to " + actor.boundNanos() / 1_000_000 + " ms";
+            case READ_NEAR_BOUNDED -> " from the near cache with a staleness bound of " + actor.boundNanos() / 1_000_000 + " ms";
             default -> "";
         };
         String valueText = value == 0 ? "nothing" : String.valueOf(value);

@@ -38,7 +38,7 @@ final class StalenessChecker implements Checker {
                         read.returnedNanos(),
                         read.describe(history.key(read)) + ", although " + missedWrite.value() + " was confirmed "
                                 + (read.invokedNanos() - missedWrite.returnedNanos()) / 1_000_000
-                                + " ms before the read began"));
+                                + " ms before the read started"));
             }
         }
         return new Finding(anomaly, checkedCount, violations);

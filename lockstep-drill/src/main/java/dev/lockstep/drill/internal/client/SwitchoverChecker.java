@@ -85,7 +85,7 @@ final class SwitchoverChecker implements Checker {
                 Anomaly.LOST_IN_SWITCHOVER,
                 append.returnedNanos(),
                 "Element " + append.value() + " was acknowledged at " + Formats.timestamp(append.returnedNanos())
-                        + ", in the switchover to " + switchover.target() + ", and is not in " + key.name());
+                        + " during the switchover to " + switchover.target() + ", but is missing from " + key.name());
     }
 
     private boolean overlapsNoOtherFault(FaultWindow switchover) {

@@ -37,7 +37,7 @@ final class UnwrittenValueChecker implements Checker {
                 if (reason != null) {
                     violations.add(violation(
                             writes.lastReturnNanos,
-                            "After the last call the primary held " + value + " in " + key.name() + reason));
+                            "After the last call, the primary held " + value + " in " + key.name() + reason));
                 }
             }
         }
@@ -72,10 +72,10 @@ final class UnwrittenValueChecker implements Checker {
             }
             RecordedCall write = writesByKeyAndValue.getOrDefault(key, Map.of()).get(value);
             if (write == null || write.invokedNanos() > atNanos) {
-                return ", which nobody had written";
+                return ", which was never written";
             }
             return write.outcome().kind() == CallOutcome.Kind.NOT_APPLIED
-                    ? ", whose write had been reported not applied: "
+                    ? ", whose write had been reported as not applied: "
                             + write.outcome().failure()
                     : null;
         }

@@ -135,7 +135,7 @@ final class Copier implements AutoCloseable {
             writer.flush(); // stays open, because the copier ends when its input does
             Daemons.start("drill-copier", () -> readOutput(child));
         } catch (IOException e) {
-            throw new UncheckedIOException("The copier cannot be started", e);
+            throw new UncheckedIOException("Cannot start the sync process", e);
         }
     }
 
@@ -148,7 +148,7 @@ final class Copier implements AutoCloseable {
     }
 
     private void readOutput(Process child) {
-        String lastOutput = "it said nothing";
+        String lastOutput = "no output";
         try (BufferedReader lines =
                 new BufferedReader(new InputStreamReader(child.getInputStream(), StandardCharsets.UTF_8))) {
             for (String line = lines.readLine(); line != null; line = lines.readLine()) {
@@ -260,11 +260,11 @@ final class Copier implements AutoCloseable {
                     ? null
                     : new ProcessBuilder("sh", "-c", FREEZE_SCRIPT, "drill-freeze", "" + child.pid()).start();
             if (shell == null || shell.getInputStream().read() < 0) {
-                throw new IllegalStateException("the copier had ended before it could be frozen");
+                throw new IllegalStateException("Cannot pause the sync process: it has already exited");
             }
             return () -> thaw(shell);
         } catch (IOException e) {
-            throw new UncheckedIOException("The copier cannot be frozen", e);
+            throw new UncheckedIOException("Cannot pause the sync process", e);
         }
     }
 
@@ -272,7 +272,7 @@ final class Copier implements AutoCloseable {
         try {
             shell.getOutputStream().close();
         } catch (IOException e) {
-            throw new UncheckedIOException("The copier cannot be thawed", e);
+            throw new UncheckedIOException("Cannot resume the sync process", e);
         }
         shell.onExit().join();
         synchronized (this) {

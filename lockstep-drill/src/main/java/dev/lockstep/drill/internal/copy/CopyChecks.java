@@ -36,9 +36,9 @@ final class CopyChecks {
             KeyContent inSource = source.get(key);
             KeyContent inTarget = target.get(key);
             if (inTarget == null) {
-                violations.put(key, "is missing in the target");
+                violations.put(key, "is missing from the target");
             } else if (inSource == null) {
-                violations.put(key, "is only in the target");
+                violations.put(key, "exists only in the target");
             } else {
                 boolean expiryMatches =
                         Math.abs(inSource.expiresAtMillis() - inTarget.expiresAtMillis()) <= toleranceMillis;
@@ -55,10 +55,10 @@ final class CopyChecks {
 
     private static String describeDifference(KeyContent inSource, KeyContent inTarget) {
         if (!inSource.type().equals(inTarget.type())) {
-            return "is a " + inSource.type() + " in the source and a " + inTarget.type() + " in the target";
+            return "is a " + inSource.type() + " in the source but a " + inTarget.type() + " in the target";
         }
         if (inSource.expiresAtMillis() != inTarget.expiresAtMillis()) {
-            return "expires at " + inSource.expiresAtMillis() + " in the source and at " + inTarget.expiresAtMillis()
+            return "expires at " + inSource.expiresAtMillis() + " in the source but at " + inTarget.expiresAtMillis()
                     + " in the target (-1: never)";
         }
         int firstMismatch = 0;
@@ -70,10 +70,10 @@ final class CopyChecks {
                         .equals(inTarget.elements().get(firstMismatch))) {
             firstMismatch++;
         }
-        return "is a " + inSource.type() + " of " + inSource.elements().size() + " in the source and "
-                + inTarget.elements().size() + " in the target, the first that differs: "
+        return "is a " + inSource.type() + " of length " + inSource.elements().size() + " in the source and "
+                + inTarget.elements().size() + " in the target; first difference: "
                 + quoteElement(inSource, firstMismatch)
-                + " and "
+                + " vs. "
                 + quoteElement(inTarget, firstMismatch);
     }
 
@@ -96,10 +96,10 @@ final class CopyChecks {
                 return;
             }
             if (current == null) {
-                violations.put(key, "is gone from the target");
+                violations.put(key, "was deleted from the target");
             } else if (!content.type().equals(current.type())
                     || !content.elements().equals(current.elements())) {
-                violations.put(key, "has another value in the target");
+                violations.put(key, "has a different value in the target");
             }
         });
         return violations;
@@ -116,7 +116,7 @@ final class CopyChecks {
     static CopyResult.Judged emptySourceFinding(long keyCount, Map<String, String> lost, boolean refused) {
         List<String> evidence = new ArrayList<>();
         if (!refused) {
-            evidence.add("the copy did not say that the source has lost its data");
+            evidence.add("sync did not report that the source had lost its data");
         }
         evidence.addAll(limitEvidence(sentences(lost)));
         return new CopyResult.Judged(
@@ -153,8 +153,8 @@ final class CopyChecks {
             if (value < sum.acknowledged() || value > sum.acknowledged() + sum.uncertain()) {
                 violations.put(
                         key,
-                        "is " + value + " in the target; acknowledged was " + sum.acknowledged()
-                                + (sum.uncertain() == 0 ? "" : ", and " + sum.uncertain() + " perhaps"));
+                        "is " + value + " in the target; expected " + sum.acknowledged()
+                                + (sum.uncertain() == 0 ? "" : ", plus up to " + sum.uncertain() + " from writes with unknown outcome"));
             }
         });
         return violations;
@@ -172,12 +172,12 @@ final class CopyChecks {
         required.stream()
                 .filter(element -> !listsByElement.containsKey(element))
                 .sorted()
-                .forEach(element -> violations.add(element + " was pushed and is in no list of the target"));
+                .forEach(element -> violations.add(element + " was pushed but is not in any list in the target"));
         listsByElement.keySet().stream()
                 .filter(element -> !required.contains(element) && !optional.contains(element))
                 .sorted()
                 .forEach(element ->
-                        violations.add(element + " was never pushed and is in " + listsByElement.get(element)));
+                        violations.add(element + " was never pushed but appears in " + listsByElement.get(element)));
         return violations;
     }
 
@@ -189,7 +189,7 @@ final class CopyChecks {
     private static List<String> describeDuplicates(Map<String, List<String>> listsByElement) {
         return listsByElement.entrySet().stream()
                 .filter(entry -> entry.getValue().size() > 1)
-                .map(entry -> entry.getKey() + " was pushed once and is in " + entry.getValue())
+                .map(entry -> entry.getKey() + " was pushed once but appears in " + entry.getValue())
                 .sorted()
                 .toList();
     }

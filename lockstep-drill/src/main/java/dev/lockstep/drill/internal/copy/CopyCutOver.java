@@ -90,11 +90,12 @@ final class CopyCutOver {
             if (stopRequestedAtNanos.isDone() == sourcePauses) {
                 violations.add(
                         sourcePauses
-                                ? "it asked to stop the writers, though the source can pause them"
-                                : "it never asked to stop the writers, though the source cannot pause them");
+                                ? "the cut-over asked to stop the writers, although the source supports CLIENT PAUSE"
+                                : "the cut-over did not ask to stop the writers, although the source does not"
+                                        + " support CLIENT PAUSE");
             }
             TimeUnit.MILLISECONDS.sleep(LINGER_MILLIS);
-            violations.addAll(checkExits(exits, exit -> exit.code() == CopierMain.EXIT_CUT_OVER, "the copier"));
+            violations.addAll(checkExits(exits, exit -> exit.code() == CopierMain.EXIT_CUT_OVER, "the sync process"));
             disconnectWriterAndUnpause();
             // Start the copiers again; checkRestartRefused() verifies that they refuse to copy.
             restartedExits = copiers.startFinalRuns();
@@ -109,7 +110,7 @@ final class CopyCutOver {
             exits.stream()
                     .filter(CompletableFuture::isDone)
                     .forEach(exit -> violations.add(
-                            "the copier ended with: " + exit.join().lastOutput()));
+                            "the sync process exited with: " + exit.join().lastOutput()));
         }
         verifier.add(CopyChecks.finding("faults of the cut-over by order", 1, violations));
         source.side().removeLatency();
@@ -146,7 +147,7 @@ final class CopyCutOver {
         try {
             OrderedCutOver result = requestTask.get(CUT_OVER_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
             if (!result.cutOver().done()) {
-                violations.add("its comparison was " + result.verification().verdict() + ": "
+                violations.add("the verification during the cut-over returned " + result.verification().verdict() + ": "
                         + result.verification().differences().stream()
                                 .limit(3)
                                 .map(difference -> difference.key() + " " + difference.findings())
@@ -156,7 +157,7 @@ final class CopyCutOver {
         } catch (ExecutionException e) {
             violations.add(String.valueOf(e.getCause()));
         } catch (TimeoutException e) {
-            violations.add("it has not ended within " + Formats.duration(CUT_OVER_TIMEOUT) + "; its last step: "
+            violations.add("the cut-over did not finish within " + Formats.duration(CUT_OVER_TIMEOUT) + "; last step: "
                     + (steps.isEmpty() ? "none" : steps.get(steps.size() - 1)));
         } finally {
             thread.interrupt();
@@ -172,7 +173,7 @@ final class CopyCutOver {
     private void disconnectWriterAndUnpause() throws InterruptedException {
         CopyWriter writer = source.writer();
         if (stopRequestedAtNanos.isDone() && !waiter.tryAwait(writer::hasPolled, EXIT_TIMEOUT)) {
-            verifier.markInconclusive("the source answered no poll of the consumer during the cut-over");
+            verifier.markInconclusive("the source did not respond to any consumer poll during the cut-over");
         }
         writer.abort();
         writer.close();
@@ -194,7 +195,7 @@ final class CopyCutOver {
                     checkExits(
                             restartedExits,
                             exit -> exit.lastOutput().contains("--overwrite-cut-over"),
-                            "the restarted copier")));
+                            "the restarted sync process")));
         }
     }
 
@@ -205,13 +206,13 @@ final class CopyCutOver {
         waiter.tryAwait(() -> exits.stream().allMatch(CompletableFuture::isDone), EXIT_TIMEOUT);
         List<String> mismatches = new ArrayList<>();
         for (int member = 0; member < exits.size(); member++) {
-            String memberLabel = exits.size() == 1 ? label : label + " of member " + member;
+            String memberLabel = exits.size() == 1 ? label : label + " " + member;
             Copier.Exit exit = exits.get(member).getNow(null);
             if (exit == null) {
-                mismatches.add(memberLabel + " has not ended within " + Formats.duration(EXIT_TIMEOUT) + ": "
+                mismatches.add(memberLabel + " did not exit within " + Formats.duration(EXIT_TIMEOUT) + ": "
                         + copiers.get(member).kill());
             } else if (!expected.test(exit)) {
-                mismatches.add(memberLabel + " ended with: " + exit.lastOutput());
+                mismatches.add(memberLabel + " exited with: " + exit.lastOutput());
             }
         }
         return mismatches;

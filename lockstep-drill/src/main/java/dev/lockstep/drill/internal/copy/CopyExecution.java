@@ -141,7 +141,7 @@ public final class CopyExecution implements AutoCloseable {
                 deleteRecursively(folder);
             }
         } catch (IOException e) {
-            throw new UncheckedIOException("No folder for the copier's spool", e);
+            throw new UncheckedIOException("Cannot create the spool directory for the sync process", e);
         } finally {
             targetStartup.thenAccept(CopySide::close);
         }
@@ -166,7 +166,7 @@ public final class CopyExecution implements AutoCloseable {
         } else {
             startFailures.add(exit.lastOutput());
         }
-        listener.onFault(nowNanos(), "the copier ended by itself: " + exit.lastOutput());
+        listener.onFault(nowNanos(), "sync process exited unexpectedly: " + exit.lastOutput());
     }
 
     /** Records the kill, and that nothing is copied until the next copier reports its state. */
@@ -189,7 +189,7 @@ public final class CopyExecution implements AutoCloseable {
             samples.add(new CopyResult.Sample(nowNanos, state.phase(), state.lagBytes(), state.lagMillis(), writes));
         }
         if (nowNanos - lastProgressNanos > PROGRESS_INTERVAL_NANOS) {
-            String description = EnumIds.of(state.phase()) + ", " + state.lagBytes() + " bytes behind"
+            String description = EnumIds.of(state.phase()) + ", " + state.lagBytes() + " bytes of lag"
                     + (state.problem().isEmpty() ? "" : ", " + state.problem());
             listener.onCopy(
                     nowNanos,
@@ -295,7 +295,7 @@ public final class CopyExecution implements AutoCloseable {
 
     private void awaitLive(BooleanSupplier live) throws InterruptedException {
         if (!waiter.tryAwait(live, LIVE_TIMEOUT)) {
-            String message = "the copy is not live after " + Formats.duration(LIVE_TIMEOUT) + ": " + copiers.state();
+            String message = "sync did not reach the live phase within " + Formats.duration(LIVE_TIMEOUT) + ": " + copiers.state();
             liveTimeouts.add(message);
             throw new IllegalStateException(message);
         }
@@ -317,8 +317,8 @@ public final class CopyExecution implements AutoCloseable {
             rate = WriteRate.perSecond(samples, lengthNanos);
         }
         if (rate < MIN_RATE_FRACTION * settings.rate()) {
-            verifier.markInconclusive("the source took only " + rate + " of " + settings.rate()
-                    + " writes per second; use a machine that is less busy, or a lower --rate");
+            verifier.markInconclusive("the source accepted only " + rate + " of " + settings.rate()
+                    + " writes per second; use a less busy machine or a lower --rate");
         }
     }
 
@@ -329,7 +329,7 @@ public final class CopyExecution implements AutoCloseable {
             // After a slot has moved to another member's shard, two members follow that shard, so the members' total
             // exceeds the shard count.
             if (lastState.shards() <= source.side().shards()) {
-                verifier.markInconclusive("no slot has moved to the shard of another member");
+                verifier.markInconclusive("no slot was migrated between shards of different sync processes");
             }
         }
     }
@@ -337,7 +337,7 @@ public final class CopyExecution implements AutoCloseable {
     private CopyResult cutOverAndVerify(List<String> injectionFailures, Consumer<CopySide> beforeVerification)
             throws InterruptedException {
         long lengthNanos = nowNanos();
-        listener.onPhase("waiting for the copy");
+        listener.onPhase("waiting for the target to catch up");
         boolean inSync = waiter.tryAwait(() -> copiers.state().inStep(), LIVE_TIMEOUT);
         long catchUpMillis = inSync ? (nowNanos() - lengthNanos) / 1_000_000 : -1;
         CopierState state = copiers.state();
@@ -353,7 +353,7 @@ public final class CopyExecution implements AutoCloseable {
         CopyCutOver cutOver = new CopyCutOver(source, target, copiers, waiter, verifier);
         CopyResult.CutOver cutOverResult = cutOver.run(plan.sourceAllowsPause(), listener);
         beforeVerification.accept(target);
-        listener.onPhase("comparing type by type");
+        listener.onPhase("comparing keys by type");
         // Three independent checks follow: a direct comparison, the writer's ledger of acknowledged writes, and
         // lockstep verify.
         Map<String, KeyContent> inTarget = verifier.compare();

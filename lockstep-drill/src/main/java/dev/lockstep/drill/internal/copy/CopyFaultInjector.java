@@ -120,11 +120,11 @@ final class CopyFaultInjector {
         waiter.await(
                 () -> source.side().isHealthy(),
                 RECOVERY_TIMEOUT,
-                "the source is whole after " + planned.fault().id());
+                "the source has recovered from " + planned.fault().id());
         waiter.await(
                 target::isHealthy,
                 RECOVERY_TIMEOUT,
-                "the target is whole after " + planned.fault().id());
+                "the target has recovered from " + planned.fault().id());
         return new CopyResult.Struck(
                 planned.fault(),
                 victim + (planned.alsoKillsCopier() ? ", and the copier" : ""),
@@ -143,7 +143,7 @@ final class CopyFaultInjector {
         waiter.await(
                 () -> member.state().phase() != SyncProgress.Phase.CONNECTING,
                 RECOVERY_TIMEOUT,
-                victim + " copies again");
+                victim + " has resumed copying");
         return new CopyResult.Struck(
                 planned.fault(),
                 victim,
@@ -220,7 +220,7 @@ final class CopyFaultInjector {
             waiter.await(
                     () -> side.isReplaced(primary),
                     RECOVERY_TIMEOUT,
-                    "another node takes the place of " + side.label(primary));
+                    "another node is promoted to replace " + side.label(primary));
         }
         TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
         primary.restart();
@@ -255,13 +255,13 @@ final class CopyFaultInjector {
             waiter.await(
                     () -> side.isReplaced(primary),
                     RECOVERY_TIMEOUT,
-                    "a replica takes the place of " + side.label(primary));
+                    "a replica is promoted to replace " + side.label(primary));
         } finally {
             side.deployment().link(primary, successor).heal();
             others.forEach(replica -> replica.command("CONFIG", "SET", "replica-priority", "100"));
         }
         primary.restart();
-        return side.label(primary) + ", in favour of " + successor.name() + " which lacked "
+        return side.label(primary) + ", replaced by " + successor.name() + ", which lagged by "
                 + Formats.duration(planned.duration());
     }
 

@@ -142,11 +142,11 @@ final class CopySide implements AutoCloseable {
                 + switch (kind) {
                     case STANDALONE -> "one server";
                     case SENTINEL -> "1 primary, " + replicas + ", 3 Sentinels, quorum 2";
-                    case CLUSTER -> "a cluster of " + shards + " shards, each of 1 primary and " + replicas;
+                    case CLUSTER -> "a cluster of " + shards + " shards, each with 1 primary and " + replicas;
                 }
                 + (restrictions == null
                         ? ""
-                        : restrictions.commandsRenamed() ? "; PSYNC is renamed away" : "; an ACL refuses PSYNC"));
+                        : restrictions.commandsRenamed() ? "; PSYNC is disabled by rename-command" : "; PSYNC is denied by an ACL"));
         lines.addAll(deployment.nonDefaultSettings());
         return lines;
     }

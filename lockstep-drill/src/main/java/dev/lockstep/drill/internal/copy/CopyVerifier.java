@@ -4,6 +4,7 @@ import dev.lockstep.drill.CopyResult.Judged;
 import dev.lockstep.drill.Verdict;
 import dev.lockstep.drill.internal.copy.KeyspaceReader.KeyContent;
 import dev.lockstep.drill.internal.faults.Waiter;
+import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult;
@@ -126,7 +127,7 @@ final class CopyVerifier {
     void addMonitorFinding(Judged finding) {
         add(finding);
         if (finding.judged() < MIN_SAMPLE_SIZE) {
-            markInconclusive("the reader saw only " + finding.judged() + " values at the target");
+            markInconclusive("too few values were read from the target during the copy: " + finding.judged());
         }
     }
 
@@ -150,7 +151,7 @@ final class CopyVerifier {
                     CopyChecks.limitEvidence(evidence)));
             // Unsettled keys kept changing, so they could not be compared.
             if (result.unsettled() > 0) {
-                markInconclusive("lockstep verify could not settle " + result.unsettled() + " keys, such as "
+                markInconclusive("lockstep verify was inconclusive for " + Formats.count(result.unsettled(), "key") + ", such as "
                         + result.unsettledKeys().get(0));
             }
             inconclusiveReasons.addAll(result.doubts());
@@ -162,16 +163,16 @@ final class CopyVerifier {
     Verdict verdict() {
         List<String> invalidReasons = findings.stream()
                 .filter(finding -> finding.found() > 0)
-                .map(finding -> finding.found() + " " + finding.label()
+                .map(finding -> finding.label() + ": " + finding.found()
                         + (finding.evidence().isEmpty()
                                 ? ""
-                                : ", such as: " + finding.evidence().get(0)))
+                                : ", for example: " + finding.evidence().get(0)))
                 .toList();
         if (!invalidReasons.isEmpty()) {
             return new Verdict(Verdict.Kind.INVALID, invalidReasons);
         }
         if (source.acknowledgedCount() < MIN_SAMPLE_SIZE) {
-            markInconclusive("only " + source.acknowledgedCount() + " writes were acknowledged");
+            markInconclusive("too few writes were acknowledged: " + source.acknowledgedCount());
         }
         return new Verdict(
                 inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);

@@ -58,7 +58,7 @@ final class EmptySourceFault {
         writer.pause();
         try {
             Map<String, KeyContent> before = KeyspaceReader.readAll(source.side());
-            waiter.await(() -> keysLostInTarget(before).isEmpty(), TIMEOUT, "the target holds what the source does");
+            waiter.await(() -> keysLostInTarget(before).isEmpty(), TIMEOUT, "the target matches the source");
             copier.setSourceLossPolicy(Copier.SourceLossPolicy.EXPECTED);
             int refusalsBefore = copier.lossRefusalCount();
             primary.restartEmpty();

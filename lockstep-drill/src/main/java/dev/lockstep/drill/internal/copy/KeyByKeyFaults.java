@@ -53,12 +53,12 @@ final class KeyByKeyFaults {
                     () -> !"0"
                             .equals(String.valueOf(primary.command("CLIENT", "KILL", "USER", SourceWithoutPsync.USER))),
                     TIMEOUT,
-                    "the copier is connected to " + label);
+                    "the sync process is connected to " + label);
             return "the copier's connections to " + label;
         }
-        waiter.await(() -> killFeed(primary), TIMEOUT, "the copier has a feed at " + label);
+        waiter.await(() -> killFeed(primary), TIMEOUT, "the sync process is subscribed to changes on " + label);
         boolean both = selector % 2 == 0;
-        return (both && killFeed(primary) ? "two feeds of " : "one feed of ") + label;
+        return (both && killFeed(primary) ? "two notification connections to " : "one notification connection to ") + label;
     }
 
     private static boolean killFeed(LocalServer primary) {
@@ -96,7 +96,7 @@ final class KeyByKeyFaults {
     private void expectInTarget(String command, BooleanSupplier isApplied) throws InterruptedException {
         checkedCount++;
         if (!waiter.tryAwait(isApplied, TIMEOUT)) {
-            missed.add("the target did not follow " + command + " within " + Formats.duration(TIMEOUT));
+            missed.add("the target did not reflect " + command + " within " + Formats.duration(TIMEOUT));
         }
     }
 

@@ -205,7 +205,7 @@ final class KeyspaceReader {
                     return contents;
                 });
             case "none" -> CompletableFuture.completedFuture(List.of());
-            default -> throw new IllegalStateException("Cannot read a " + type);
+            default -> throw new IllegalStateException("Unsupported key type: " + type);
         };
     }
 

@@ -84,9 +84,9 @@ final class KnownValueMonitor implements AutoCloseable {
         // A valid value is the same write number twice. 0 stands for any other value.
         long number = value.matches("(\\d{1,18}) \\1") ? Long.parseLong(value.substring(value.indexOf(' ') + 1)) : 0;
         if (number == 0 || number % KEY_COUNT != key || number > writeCount.get()) {
-            violations.add(PREFIX + key + " was [" + value + "] in the target, and never in the source");
+            violations.add(PREFIX + key + " was [" + value + "] in the target, a value that the source never had");
         } else if (number < latestWriteNumbers[key] && !mayRollBack) {
-            violations.add(PREFIX + key + " went back from write " + latestWriteNumbers[key] + " to write " + number);
+            violations.add(PREFIX + key + " regressed from write " + latestWriteNumbers[key] + " to write " + number);
         } else {
             latestWriteNumbers[key] = number;
         }

@@ -26,7 +26,8 @@ final class ListDuplicateMonitor implements AutoCloseable {
             + " local seen = {} local list = redis.pcall('LRANGE', key, 0, -1)"
             + " if #list > 0 then found[1] = found[1] + 1 end"
             + " for _, element in ipairs(list) do"
-            + " if seen[element] then found[#found + 1] = element .. ' was twice in ' .. key end seen[element] = true"
+            + " if seen[element] then found[#found + 1] = element .. ' appeared twice in ' .. key end seen[element]"
+            + " = true"
             + " end end return found";
 
     private static final String[] COMMAND = Stream.concat(

@@ -84,7 +84,7 @@ final class MemberFaults {
             waiter.await(
                     () -> copier.state().phase() != SyncProgress.Phase.CONNECTING,
                     TIMEOUT,
-                    "a successor of " + memberName(planned) + " begins");
+                    "the replacement for " + memberName(planned) + " has started");
             TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
         } finally {
             thaw.run();
@@ -93,10 +93,10 @@ final class MemberFaults {
         supersededCount.incrementAndGet();
         // The resumed process must exit, and report that it was replaced, unless it had not yet begun to copy.
         if (!waiter.tryAwait(supersededExit::isDone, TIMEOUT)) {
-            violations.add(memberName(planned) + " still runs " + Formats.duration(TIMEOUT) + " after it was thawed");
+            violations.add(memberName(planned) + " was still running " + Formats.duration(TIMEOUT) + " after it was resumed");
         } else if (supersededExit.join().hadStartedCopying()
                 && !supersededExit.join().lastOutput().contains("no longer copies")) {
-            violations.add(memberName(planned) + " ended with: "
+            violations.add(memberName(planned) + " exited with: "
                     + supersededExit.join().lastOutput());
         }
         return memberName(planned) + " for " + Formats.seconds(frozenNanos);

@@ -101,7 +101,7 @@ final class CacheChecker {
                 violations.add(new Occurrence(
                         read.returnedNanos(),
                         "Row " + read.row() + ": a read from " + Formats.timestamp(read.invokedNanos()) + " to "
-                                + Formats.timestamp(read.returnedNanos()) + " got " + read.version() + "; "
+                                + Formats.timestamp(read.returnedNanos()) + " returned " + read.version() + "; "
                                 + missed.version() + " "
                                 + describeCommit(missed) + explanation(read)));
             }
@@ -121,21 +121,21 @@ final class CacheChecker {
 
     /** Describes where the value came from, and when the last lost invalidations were resent. Both help to find the cause. */
     private String explanation(Read read) {
-        String origin = read.origin().isEmpty() ? "" : "; " + read.reader() + " read it, and " + read.origin();
+        String origin = read.origin().isEmpty() ? "" : "; read by " + read.reader() + "; " + read.origin();
         return origin
                 + gaps.stream()
                         .map(InvalidationGap::toNanos)
                         .filter(endNanos -> endNanos < read.invokedNanos())
                         .max(Comparator.naturalOrder())
                         .map(endNanos ->
-                                "; what the last failover lost had been repeated by " + Formats.timestamp(endNanos))
+                                "; the invalidations lost in the last failover had been replayed by " + Formats.timestamp(endNanos))
                         .orElse("");
     }
 
     private String describeCommit(Commit commit) {
         return "had been committed at " + Formats.timestamp(commit.endedNanos())
                 + (promise == Promise.SINCE_NOTIFIED
-                        ? ", and the cache told at " + Formats.timestamp(commit.notifiedNanos())
+                        ? " and the cache invalidated at " + Formats.timestamp(commit.notifiedNanos())
                         : "");
     }
 
@@ -155,7 +155,7 @@ final class CacheChecker {
                     .findFirst()
                     .ifPresent(read -> violations.add(new Occurrence(
                             CacheHistory.NEVER,
-                            "Row " + row + " is " + read.version() + " in the cache, and " + finalState.stored()
+                            "Row " + row + " is " + read.version() + " in the cache but " + finalState.stored()
                                     + " in the database"
                                     + (last == null ? "" : "; " + last.version() + " " + describeCommit(last))
                                     + explanation(read))));
@@ -182,9 +182,9 @@ final class CacheChecker {
                     && (commitStartNanos == null || commitStartNanos > read.returnedNanos())) {
                 violations.add(new Occurrence(
                         read.returnedNanos(),
-                        "Row " + read.row() + ": a read got " + read.version() + " at "
+                        "Row " + read.row() + ": a read returned " + read.version() + " at "
                                 + Formats.timestamp(read.returnedNanos()) + ", which "
-                                + (commitStartNanos == null ? "nobody ever committed" : "was committed later")));
+                                + (commitStartNanos == null ? "was never committed" : "was committed later")));
             }
         }
         return finding(Disagreement.NEVER_COMMITTED, reads.size(), violations);

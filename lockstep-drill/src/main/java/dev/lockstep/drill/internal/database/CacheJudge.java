@@ -177,11 +177,11 @@ final class CacheJudge {
                 .filter(finding -> !finding.found().isEmpty())
                 .map(finding -> finding.what().title() + ": "
                         + Formats.number(finding.found().size()) + " of " + Formats.number(finding.judged())
-                        + " judged")
+                        + " checked")
                 .collect(Collectors.toCollection(ArrayList::new));
         if (conditions.stuckWriters() > 0) {
             invalidReasons.add(Formats.count(conditions.stuckWriters(), "writer")
-                    + " did not come back, while each writer without a cache finished "
+                    + " did not recover, while each writer without a cache completed "
                     + WriterRecovery.TIMEOUT_TRANSACTIONS
                     + " transactions");
         }
@@ -193,7 +193,7 @@ final class CacheJudge {
             inconclusiveReasons.add(conditions.inconclusiveReason());
         }
         if (conditions.failovers() == 0) {
-            inconclusiveReasons.add("No failover happened, so that nothing could come back that was deleted");
+            inconclusiveReasons.add("No failover occurred, so the drill could not check whether deleted keys reappear");
         }
         for (FaultWindow fault : conditions.faults()) {
             long readsDuringFault = history.reads().stream()
@@ -201,12 +201,12 @@ final class CacheJudge {
                             read.invokedNanos() < fault.settledNanos() && read.returnedNanos() > fault.fromNanos())
                     .count();
             if (readsDuringFault < MIN_READS_PER_FAULT) {
-                inconclusiveReasons.add("Only " + readsDuringFault + " reads fell into the fault \"" + fault.text()
-                        + "\"; " + MIN_READS_PER_FAULT + " are needed");
+                inconclusiveReasons.add("Too few reads during the fault \"" + fault.text() + "\": "
+                        + readsDuringFault + ", but " + MIN_READS_PER_FAULT + " are required");
             }
         }
         if (figures.commits() == 0) {
-            inconclusiveReasons.add("Nothing was committed");
+            inconclusiveReasons.add("No transaction was committed");
         }
         long failed = history.failures().stream()
                 .filter(failure -> !conditions.isOutage(failure.atNanos()))
@@ -214,15 +214,15 @@ final class CacheJudge {
         long calls = history.reads().size() + figures.commits() + failed;
         if (failed * MIN_CALLS_PER_FAILURE > calls) {
             inconclusiveReasons.add(Formats.number(failed) + " of " + Formats.number(calls)
-                    + " calls failed: it may have kept its promise by refusing");
+                    + " calls failed: the cache may have avoided stale reads by rejecting calls");
         }
         if (figures.hits() >= 0 && figures.hits() < MIN_HIT_RATIO) {
-            inconclusiveReasons.add("Redis answered only " + Formats.percent(figures.hits())
-                    + " of the reads: it may have kept its promise by asking the database");
+            inconclusiveReasons.add("Redis served only " + Formats.percent(figures.hits())
+                    + " of the reads: the cache may have avoided stale reads by querying the database");
         }
         int unread = ItemTable.ROW_COUNT - history.finalStates().size();
         if (unread > 0) {
-            inconclusiveReasons.add(unread + " rows could not be read at the end");
+            inconclusiveReasons.add(Formats.count(unread, "row") + " could not be read at the end");
         }
         return new Verdict(
                 inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);

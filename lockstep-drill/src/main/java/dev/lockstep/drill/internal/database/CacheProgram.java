@@ -66,14 +66,14 @@ final class CacheProgram implements PodMain.Program<CacheRun.Status> {
                         cache, cache.table(runs.size(), setup.isMysql()), setup, resources, older, this::nowNanos));
             } catch (Exception e) {
                 throw new IllegalStateException(
-                        "The cache \"" + cache.name() + "\" cannot begin: " + e.getMessage(), e);
+                        "Cannot start the cache \"" + cache.name() + "\": " + e.getMessage(), e);
             }
         }
     }
 
     /** Waits until this pod reads the database's replication log, from which it invalidates the first cache. */
     void awaitFollowing() throws InterruptedException {
-        new Waiter(System::nanoTime).await(runs.get(0)::isFollower, Duration.ofMinutes(1), "a follower");
+        new Waiter(System::nanoTime).await(runs.get(0)::isFollower, Duration.ofMinutes(1), "the pod follows the database's change log");
     }
 
     /**

@@ -247,7 +247,7 @@ final class CacheRun {
             InvalidationGapProbe probe =
                     new InvalidationGapProbe(cache.redis(), "{" + tag + "}" + definition.prefix() + pod, nanoClock);
             for (int i = 0; i < 2; i++) { // the first heartbeat only fetches the replication ID
-                new Waiter(nanoClock).await(probe::sendHeartbeat, CALL_TIMEOUT, "a reply from Redis");
+                new Waiter(nanoClock).await(probe::sendHeartbeat, CALL_TIMEOUT, "Redis responds");
             }
             probes.add(probe);
             addWorker(probe::sendHeartbeat, HEARTBEATS_PER_SECOND);
@@ -294,7 +294,7 @@ final class CacheRun {
     void drain() throws InterruptedException {
         Waiter waiter = new Waiter(nanoClock);
         if (!waiter.tryAwait(() -> threads.stream().noneMatch(Thread::isAlive), CALL_TIMEOUT)) {
-            inconclusiveReason = "A call had not ended " + Formats.duration(CALL_TIMEOUT) + " after the drill";
+            inconclusiveReason = "A call was still running " + Formats.duration(CALL_TIMEOUT) + " after the drill ended";
             threads.forEach(Thread::interrupt);
         }
         cache.drain();
@@ -302,7 +302,7 @@ final class CacheRun {
             boolean replied = waiter.tryAwait(probe::sendHeartbeat, CALL_TIMEOUT);
             invalidationGaps.addAll(probe.gaps());
             if (!replied) {
-                inconclusiveReason = "Pod " + pod + " got no reply from Redis at the end";
+                inconclusiveReason = "Pod " + pod + " received no reply from Redis at the end of the drill";
                 invalidationGaps.add(new InvalidationGap(
                         0, CacheHistory.NEVER)); // without a reply, it is unknown what a failover has lost
             }
@@ -326,7 +326,7 @@ final class CacheRun {
         if (inconclusiveReason == null
                 && !readers.isEmpty()
                 && finalReader.reads().size() < ItemTable.ROW_COUNT) {
-            inconclusiveReason = "Pod " + pod + " could not read all rows at the end";
+            inconclusiveReason = "Pod " + pod + " could not read all rows at the end of the drill";
         }
         return new PodHistory(
                 readers.stream().flatMap(reader -> reader.reads().stream()).toList(),

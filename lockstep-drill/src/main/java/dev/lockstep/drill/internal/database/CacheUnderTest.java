@@ -65,7 +65,7 @@ record CacheUnderTest(
     static final CacheUnderTest FOLLOWED = judged(
             "followed",
             Promise.AFTER_BOUND,
-            settings("writers tell nobody", LogFollowingAdapter::spec),
+            settings("writers do not invalidate the cache", LogFollowingAdapter::spec),
             LogFollowingAdapter::connect);
 
     private static CacheUnderTest judged(
@@ -104,17 +104,17 @@ record CacheUnderTest(
                         EVICT,
                         Promise.SINCE_COMMIT,
                         List.of(
-                                "GET, else load and SETEX",
-                                "DEL after the commit, repeated until it was answered",
+                                "GET; on a miss, load and SETEX",
+                                "DEL after the commit, retried until it succeeds",
                                 lettuceDescription()),
                         setup -> new CacheAsideAdapter(setup, false)),
                 control(
                         DELETE_TWICE,
                         Promise.SINCE_COMMIT,
                         List.of(
-                                "GET, else load and SETEX",
+                                "GET; on a miss, load and SETEX",
                                 "DEL before the commit, after it, and again " + CacheAsideAdapter.DELAYED_DELETE_MILLIS
-                                        + " ms later, each repeated until it was answered",
+                                        + " ms later, each retried until it succeeds",
                                 lettuceDescription()),
                         setup -> new CacheAsideAdapter(setup, true)));
     }

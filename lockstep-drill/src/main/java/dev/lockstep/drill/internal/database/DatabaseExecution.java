@@ -151,9 +151,9 @@ public final class DatabaseExecution implements AutoCloseable {
             endNanos = servers.nowNanos();
         }
         servers.recover(faultLoop);
-        listener.onPhase("waiting until all is quiet");
+        listener.onPhase("waiting for activity to stop");
         pods.finish();
-        listener.onPhase("judging");
+        listener.onPhase("checking results");
         return judge(faultLoop, databaseVersion, faultsEndNanos, endNanos);
     }
 
@@ -199,7 +199,7 @@ public final class DatabaseExecution implements AutoCloseable {
             if (recovery.hasTimedOut(pods.completedTransactions(baseline))) {
                 stuckWritersByCache[cache] = unrecovered;
             } else if (unrecovered > 0) {
-                inconclusiveReason = "Even the writers without a cache were not back after "
+                inconclusiveReason = "Even the writers without a cache did not recover within "
                         + Formats.duration(WRITER_RECOVERY_TIMEOUT);
             }
         }
@@ -286,7 +286,7 @@ public final class DatabaseExecution implements AutoCloseable {
         List<DatabaseOutage> outages = outages(windows, podFaults, endNanos);
         String unhealthyReason = servers.isHealthy()
                 ? null
-                : "The servers were not whole when all was quiet, so that the caches could not be read";
+                : "Cannot read the caches: the servers had not recovered by the end of the drill";
         List<CacheResult> caches = new ArrayList<>();
         for (int cache = 0; cache < cachesUnderTest.size(); cache++) {
             CacheUnderTest definition = cachesUnderTest.get(cache);
@@ -317,9 +317,9 @@ public final class DatabaseExecution implements AutoCloseable {
         }
         List<String> serverDescription = new ArrayList<>(servers.description());
         serverDescription.add(1, databaseVersion);
-        serverDescription.add("the database has a replica that follows two seconds behind");
+        serverDescription.add("the database has a replica with 2 s of replication lag");
         if (hasOlderRelease) {
-            serverDescription.add("the tables, and Lockstep's caches in pod " + Pods.OLDER_RELEASE_POD + ", are of "
+            serverDescription.add("the tables, and Lockstep's caches in pod " + Pods.OLDER_RELEASE_POD + ", use the older version "
                     + settings.database().olderRelease());
         }
         return new DatabaseResult(

@@ -125,7 +125,7 @@ final class DatabaseFaultInjector implements AutoCloseable {
             try {
                 injectedFaults.add(runningFault.join());
             } catch (CompletionException e) {
-                failureReason = "A fault of the database failed: " + e.getCause();
+                failureReason = "Cannot inject a database fault: " + e.getCause();
             }
             runningFault = null;
         }

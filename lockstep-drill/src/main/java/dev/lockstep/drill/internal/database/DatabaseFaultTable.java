@@ -44,7 +44,7 @@ public final class DatabaseFaultTable {
         return switch (fault) {
             case END_CONNECTIONS ->
                 databaseRow(
-                        "database's connections ended",
+                        "database connections terminated",
                         context -> context.database().pair().endConnections());
             case RESTART ->
                 databaseRow(
@@ -52,10 +52,10 @@ public final class DatabaseFaultTable {
                         context -> context.database().pair().restart());
             case SWITCHOVER ->
                 databaseRow(
-                        "database switched over",
+                        "database switchover",
                         context -> context.database().switchOver(context.seed(), context.nanoClock()));
             case STALE_ADDRESS ->
-                new Row("led to the former primary of the database", Target.NONE, (context, pod) -> () -> {});
+                new Row("routed to the former database primary", Target.NONE, (context, pod) -> () -> {});
             case STOP_POD ->
                 new Row(
                         "stopped",
@@ -63,27 +63,27 @@ public final class DatabaseFaultTable {
                         (context, pod) -> context.pods().get(pod).freeze());
             case CUT_POD_REDIS ->
                 new Row(
-                        "cut off from Redis",
+                        "partitioned from Redis",
                         Target.POD,
                         (context, pod) -> new PodRedisPartition(
                                 context.redis(), context.pods().get(pod))::heal);
             case CUT_POD_DATABASE ->
                 new Row(
-                        "cut off from the database",
+                        "partitioned from the database",
                         Target.POD,
                         (context, pod) -> cut(List.of(context.database().route(pod))));
             case WAITING_REPLICA ->
                 databaseRow(
-                        "database waited for a replica",
+                        "database commits blocked waiting for a replica",
                         context -> context.database().holdCommitsBriefly());
             case KILL_FOLLOWER ->
-                new Row("killed as a follower", Target.POD, (context, pod) -> {
+                new Row("killed while following the change log", Target.POD, (context, pod) -> {
                     context.pods().killFollower();
                     return () -> {};
                 });
             case CUT_FOLLOWERS ->
                 new Row(
-                        "and all others cut off from the log",
+                        "disconnected from the change log, along with all other pods",
                         Target.POD,
                         (context, pod) -> cut(context.database().logRoutes()));
         };

@@ -67,23 +67,24 @@ final class DatabaseWorkload {
     /** What the drill does, in words for its report. */
     static List<String> description() {
         return List.of(
-                ItemTable.ROW_COUNT + " rows for each cache; every second read or write is of one of " + HOT_ROWS,
-                PODS + " pods, which are JVMs; in each, every cache has a client of its own, " + READERS
+                ItemTable.ROW_COUNT + " rows per cache; half of all reads and writes go to " + HOT_ROWS + " hot rows",
+                PODS + " pods (JVMs); in each pod, every cache has its own client, " + READERS
                         + " readers and " + WRITERS + " writers on a HikariCP pool of " + CONNECTIONS + " connections",
-                "the same writers run without a cache, too; a writer repeats a transaction that fails",
-                READS_PER_SECOND + " reads per second and reader; 1 in 20 gets up to " + BULK_READ_ROWS
+                "the same writers also run without a cache; writers retry failed transactions",
+                READS_PER_SECOND + " reads per second per reader; 1 in 20 fetches up to " + BULK_READ_ROWS
                         + " rows at once",
-                READ_BURST_FACTOR + " times as many reads and no writes in a pod around a cut of the other from Redis",
+                READ_BURST_FACTOR + " times as many reads and no writes in one pod while the other is partitioned from Redis",
                 TRANSACTIONS_PER_SECOND
-                        + " transaction per second and writer, which takes up to 8 ms, 1 in 20 up to 150 ms;"
+                        + " transaction per second per writer, taking up to 8 ms (1 in 20 up to 150 ms);"
                         + " 1 in 5 changes several rows, 1 in 50 changes " + LARGE_TRANSACTION_ROWS
                         + ", 1 in 50 clears the whole cache",
-                "1 in 5 commits comes up to 8 ms late; 1 in 25 writers loses the connection before the commit, and 1 in 25"
-                        + " dies right after it",
-                "1 in 20 loads takes up to 30 ms longer, 1 in " + LOADS_PER_SLOW_LOAD + " from 1.1 to 2 s",
-                DELETIONS_PER_SECOND + " keys per second are deleted by somebody else",
-                "all go on for " + STEADY_STATE_DURATION.toSeconds()
-                        + " s after the last fault; figures \"outside of faults\" are of that time");
+                "1 in 5 commits is delayed by up to 8 ms; 1 in 25 writers loses its connection before the commit,"
+                        + " and 1 in 25"
+                        + " crashes right after it",
+                "1 in 20 loads is delayed by up to 30 ms, and 1 in " + LOADS_PER_SLOW_LOAD + " by 1.1 to 2 s",
+                DELETIONS_PER_SECOND + " keys per second are deleted by another client",
+                "the load continues for " + STEADY_STATE_DURATION.toSeconds()
+                        + " s after the last fault; the figures \"without faults\" cover that period");
     }
 
     int nextRow() {

@@ -133,7 +133,7 @@ final class DrillDatabase implements AutoCloseable {
             }
             pair.run(statements.toArray(String[]::new));
         } catch (Exception e) {
-            throw new IllegalStateException("The database does not take its tables: " + e.getMessage(), e);
+            throw new IllegalStateException("Cannot create the drill's tables: " + e.getMessage(), e);
         }
     }
 
@@ -251,7 +251,7 @@ final class DrillDatabase implements AutoCloseable {
                     + connection.getMetaData().getDatabaseProductVersion().replaceFirst("[ -].*", "")
                     + (setup.pgpoolBin() == null ? "" : " behind Pgpool-II");
         } catch (SQLException e) {
-            throw new IllegalStateException("The database does not answer: " + e.getMessage(), e);
+            throw new IllegalStateException("The database is not responding: " + e.getMessage(), e);
         }
     }
 

@@ -79,13 +79,13 @@ final class LogFollowingAdapter extends ReadThroughAdapter {
     @Override
     public @Nullable String inconclusiveReason() {
         if (statuses().noneMatch(status -> status.deletedKeys() > 0)) {
-            return "A pod has deleted no key as a follower: " + statuses().toList();
+            return "A pod that follows the change log invalidated no keys: " + statuses().toList();
         }
         List<String> plans = autoCaches.values().stream()
                 .flatMap(cache -> cache.plans().values().stream())
                 .toList();
         return plans.stream().anyMatch(plan -> plan.contains("(id=#key)"))
                 ? null
-                : "No cache with follow=auto has followed rows: " + plans;
+                : "No cache with follow=auto tracked individual rows: " + plans;
     }
 }

@@ -12,7 +12,8 @@ final class OlderRelease extends URLClassLoader {
         super(Reflection.jarUrls(jar), OlderRelease.class.getClassLoader());
         if (findResource("dev/lockstep/readthrough/CachedDatabase.class") == null) {
             throw new IllegalArgumentException(
-                    jar + " has no caches beside a database; expected the lockstep.jar of a release that has them");
+                    jar + " does not contain the database cache; expected the lockstep.jar of a version that"
+                            + " includes it");
         }
     }
 

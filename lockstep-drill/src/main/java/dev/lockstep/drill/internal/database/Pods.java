@@ -237,11 +237,11 @@ final class Pods implements AutoCloseable {
         }
         long minHits = status(cache).mapToLong(pod -> pod.counts().hits()).min().orElse(0);
         if (minHits < MIN_HITS_PER_POD) {
-            return "Redis answered only " + minHits + " reads of one pod; " + MIN_HITS_PER_POD + " are needed";
+            return "Too few reads of one pod were served by Redis: " + minHits + ", but " + MIN_HITS_PER_POD + " are required";
         }
         CacheAdapter.Counts counts = counts(cache);
         if (!caches.get(cache).isControl() && (counts.nearHits() == 0 || counts.refreshes() == 0)) {
-            return "No near cache answered a read, or no value was refreshed";
+            return "No read was served by a near cache, or no value was refreshed";
         }
         return null;
     }

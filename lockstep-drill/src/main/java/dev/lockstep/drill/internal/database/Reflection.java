@@ -21,7 +21,7 @@ final class Reflection {
 
     static URL[] jarUrls(Path file) {
         if (!Files.isRegularFile(file)) {
-            throw new IllegalArgumentException(file + " is no file, expected a jar");
+            throw new IllegalArgumentException(file + " is not a file; expected a jar");
         }
         try {
             return new URL[] {file.toUri().toURL()};

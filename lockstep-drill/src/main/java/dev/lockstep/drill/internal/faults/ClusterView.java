@@ -17,7 +17,7 @@ record ClusterView(int nodeCount, Set<Integer> ownerPorts, String problems) {
     private static final int FIRST_SLOT_FIELD = 8;
 
     /** The view of a node that did not answer. */
-    static final ClusterView NONE = new ClusterView(0, Set.of(), "it does not answer");
+    static final ClusterView NONE = new ClusterView(0, Set.of(), "not responding");
 
     static ClusterView parse(String text) {
         Set<Integer> ownerPorts = new HashSet<>();
@@ -27,7 +27,7 @@ record ClusterView(int nodeCount, Set<Integer> ownerPorts, String problems) {
             // Fields: 1 is the address, 2 the flags, 7 the link state.
             String[] fields = line.split(" ", -1);
             if (fields.length < FIRST_SLOT_FIELD) {
-                return new ClusterView(0, Set.of(), "it says \"" + line + "\"");
+                return new ClusterView(0, Set.of(), "unexpected reply \"" + line + "\"");
             }
             Set<String> flags = Set.of(fields[2].split(","));
             if (!fields[7].equals("connected") || flags.stream().anyMatch(UNHEALTHY_FLAGS::contains)) {

@@ -102,7 +102,8 @@ public final class DrilledServers implements AutoCloseable {
     public static void enableAtomicMigration(LocalRedis plan) {
         if (!plan.supportsAtomicMigration()) {
             throw new LocalRedisException(
-                    "Atomic and cancelled moves need Valkey 9 or Redis 8.4. Name such a server with --server-bin");
+                    "Atomic slot migration faults require Valkey 9 or Redis 8.4. Specify such a server with"
+                            + " --server-bin");
         }
         plan.config("enable-debug-command", "local");
     }
@@ -246,7 +247,7 @@ public final class DrilledServers implements AutoCloseable {
     public List<String> description() {
         List<String> lines = new ArrayList<>(List.of(
                 deployment.serverVersion(),
-                describeTopology() + ", and a proxy before each of them for faults of links"));
+                describeTopology() + ", each behind a proxy that injects network faults"));
         if (endpoints != null) {
             lines.add(endpoints.description());
         }
@@ -257,7 +258,7 @@ public final class DrilledServers implements AutoCloseable {
     private String describeTopology() {
         return switch (topology) {
             case SENTINEL, ENDPOINT -> "1 primary, 2 replicas, 3 Sentinels, quorum 2";
-            case CLUSTER -> "a cluster of 3 shards, each of 1 primary and 1 replica";
+            case CLUSTER -> "a cluster of 3 shards, each with 1 primary and 1 replica";
         };
     }
 

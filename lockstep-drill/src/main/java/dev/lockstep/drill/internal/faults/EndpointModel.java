@@ -26,7 +26,7 @@ public record EndpointModel(String id, EndpointKind kind, boolean hasReader, boo
         EndpointModel model = BY_ID.get(id);
         if (model == null) {
             throw new IllegalArgumentException(
-                    "Unknown endpoint '" + id + "'. Known are: " + String.join(", ", new TreeSet<>(BY_ID.keySet())));
+                    "Unknown endpoint '" + id + "'. Valid endpoints: " + String.join(", ", new TreeSet<>(BY_ID.keySet())));
         }
         return model;
     }

@@ -116,7 +116,7 @@ public final class FaultLoop {
             if (fault.healedNanos < 0 && nowNanos >= healAtNanos && mayHeal(fault)) {
                 heal(fault, nowNanos);
             } else if (fault.healedNanos < 0 && nowNanos > healAtNanos + TIMEOUT_NANOS) {
-                abort("The fault \"" + describe(fault) + "\" had not taken effect after "
+                abort("The fault \"" + describe(fault) + "\" did not take effect within "
                         + Formats.timestamp(nowNanos - fault.startNanos));
             }
             FaultWindow windowSoFar = window(fault, nowNanos);
@@ -125,8 +125,8 @@ public final class FaultLoop {
                     && nowNanos > fault.healedNanos + TIMEOUT_NANOS
                     && !fault.needsMoreCalls
                     && !poller.isHealthy()) {
-                abort("The deployment was not whole again " + Formats.timestamp(nowNanos - fault.healedNanos)
-                        + " after \"" + describe(fault) + "\" was healed: " + poller.unhealthyReason());
+                abort("The deployment had not recovered " + Formats.timestamp(nowNanos - fault.healedNanos)
+                        + " after the fault \"" + describe(fault) + "\" ended: " + poller.unhealthyReason());
             }
             anyCanSettle |= canSettle(fault, nowNanos);
         }
@@ -167,8 +167,8 @@ public final class FaultLoop {
             // Time spent waiting for calls does not count toward the timeout, so it restarts the timer.
             blockedSinceNanos = blockedSinceNanos < 0 || awaitsCalls ? nowNanos : blockedSinceNanos;
             if (nowNanos > blockedSinceNanos + TIMEOUT_NANOS) {
-                abort("The deployment was not whole again " + Formats.timestamp(nowNanos - blockedSinceNanos)
-                        + " after " + step.fault().kind().id() + " was due: " + poller.unhealthyReason());
+                abort("The deployment was still unhealthy " + Formats.timestamp(nowNanos - blockedSinceNanos)
+                        + " after the fault " + step.fault().kind().id() + " was due to start: " + poller.unhealthyReason());
             }
             return;
         }
@@ -249,7 +249,7 @@ public final class FaultLoop {
         fault.callCountAtHealing = callCount.getAsLong();
         Throwable failure = fault.run.failure();
         if (failure != null) {
-            abort(describe(fault) + " failed: " + failure.getMessage());
+            abort("The fault \"" + describe(fault) + "\" failed: " + failure.getMessage());
         }
     }
 
@@ -260,7 +260,7 @@ public final class FaultLoop {
                 iterator.remove();
                 settledWindows.add(
                         window(fault, context.nanoClock().getAsLong())); // a restart may have delayed this tick
-                progressLog.accept("whole again after: " + describe(fault));
+                progressLog.accept("recovered from: " + describe(fault));
             }
         }
     }
@@ -277,7 +277,7 @@ public final class FaultLoop {
     }
 
     private static String describe(ActiveFault fault) {
-        return fault.run.targetName() + " " + fault.run.fault().kind().what();
+        return window(fault, fault.startNanos).text();
     }
 
     private void abort(String reason) {

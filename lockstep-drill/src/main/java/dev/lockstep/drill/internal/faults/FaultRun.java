@@ -46,7 +46,7 @@ final class FaultRun {
             run.healAction = fault.definition().action().inject(run);
         } else {
             run.backgroundTask =
-                    CompletableFuture.failedFuture(new IllegalStateException("there was no server to do it to"));
+                    CompletableFuture.failedFuture(new IllegalStateException("No server is eligible for this fault"));
         }
         return run;
     }

@@ -152,24 +152,24 @@ public final class FaultTable {
                 row("primary killed", Target.PRIMARY, millis(2_000, 5_000), FaultTable::kill)
                         .with(Trait.DISRUPTS_PRIMARY, Trait.AWAITS_FAILOVER, Trait.SPARES_REPLICAS);
             case FREEZE_PRIMARY ->
-                row("primary frozen", Target.PRIMARY, millis(3_500, 6_500), FaultTable::freeze)
+                row("primary paused", Target.PRIMARY, millis(3_500, 6_500), FaultTable::freeze)
                         .with(
                                 Trait.DISRUPTS_PRIMARY,
                                 Trait.AWAITS_FAILOVER,
                                 Trait.SPARES_REPLICAS,
                                 Trait.OLD_PRIMARY_LIVES);
             case PAUSE_PRIMARY ->
-                row("primary frozen", Target.PRIMARY, millis(100, 600), FaultTable::freeze)
+                row("primary paused", Target.PRIMARY, millis(100, 600), FaultTable::freeze)
                         .with(Trait.SPARES_REPLICAS);
             case RESTART_PRIMARY ->
                 row("primary restarted", Target.PRIMARY, NO_TIME, FaultTable::restart)
                         .with(Trait.DISRUPTS_PRIMARY, Trait.SPARES_REPLICAS);
             case EMPTY_PRIMARY ->
-                row("primary loses its data", Target.PRIMARY, NO_TIME, FaultTable::restartEmpty)
+                row("primary restarted empty", Target.PRIMARY, NO_TIME, FaultTable::restartEmpty)
                         .with(Trait.DISRUPTS_PRIMARY, Trait.EXCLUSIVE, Trait.MAY_LOSE_CONFIRMED_WRITES);
             case KILL_REPLICA -> row("replica killed", Target.REPLICA, FEW_SECONDS, FaultTable::kill);
-            case PAUSE_REPLICA -> row("replica frozen", Target.REPLICA, FEW_SECONDS, FaultTable::freeze);
-            case EMPTY_REPLICA -> row("replica loses its data", Target.REPLICA, NO_TIME, FaultTable::restartEmpty);
+            case PAUSE_REPLICA -> row("replica paused", Target.REPLICA, FEW_SECONDS, FaultTable::freeze);
+            case EMPTY_REPLICA -> row("replica restarted empty", Target.REPLICA, NO_TIME, FaultTable::restartEmpty);
             case ADD_REPLICA ->
                 row("replica added", Target.NEW_REPLICA, NO_TIME, FaultTable::addReplica)
                         .with(Trait.EXCLUSIVE);
@@ -180,7 +180,7 @@ public final class FaultTable {
                 row("sentinel killed", Target.SENTINEL, FEW_SECONDS, FaultTable::kill)
                         .with(Trait.SPARES_REPLICAS, Trait.COMPANION);
             case PAUSE_SENTINEL ->
-                row("sentinel frozen", Target.SENTINEL, FEW_SECONDS, FaultTable::freeze)
+                row("sentinel paused", Target.SENTINEL, FEW_SECONDS, FaultTable::freeze)
                         .with(Trait.SPARES_REPLICAS, Trait.COMPANION);
             case CUT_APP_PRIMARY ->
                 row("primary unreachable", Target.PRIMARY, FEW_SECONDS, FaultTable::cutClients)
@@ -188,18 +188,18 @@ public final class FaultTable {
             case CUT_APP_REPLICA ->
                 row("replica unreachable", Target.REPLICA, FEW_SECONDS, FaultTable::cutClients)
                         .with(Trait.SPARES_REPLICAS, Trait.COMPANION);
-            case CUT_PRIMARY_REPLICA -> row("replica cut off", Target.REPLICA, FEW_SECONDS, FaultTable::cutReplication);
+            case CUT_PRIMARY_REPLICA -> row("replica partitioned", Target.REPLICA, FEW_SECONDS, FaultTable::cutReplication);
             case SLOW_APP_PRIMARY ->
                 row("primary slow", Target.PRIMARY, FEW_SECONDS, FaultTable::slowClients)
                         .with(Trait.SPARES_REPLICAS, Trait.SLOWS_LINK, Trait.BLOCKS_MOVES);
             case SLOW_PRIMARY_REPLICA ->
-                row("replica behind", Target.REPLICA, FEW_SECONDS, FaultTable::slowReplication)
+                row("replica lagging", Target.REPLICA, FEW_SECONDS, FaultTable::slowReplication)
                         .with(Trait.SPARES_REPLICAS, Trait.SLOWS_LINK, Trait.COMPANION);
             case ISOLATE_PRIMARY ->
-                row("primary cut off", Target.PRIMARY, millis(3_500, 6_500), FaultTable::isolate)
+                row("primary isolated", Target.PRIMARY, millis(3_500, 6_500), FaultTable::isolate)
                         .with(Trait.DISRUPTS_PRIMARY, Trait.AWAITS_FAILOVER, Trait.SPARES_REPLICAS, Trait.PARTITION);
             case ISOLATE_PRIMARY_AND_REPLICA ->
-                row("primary and replica cut off", Target.PRIMARY, millis(3_500, 6_500), FaultTable::isolate)
+                row("primary and replica isolated", Target.PRIMARY, millis(3_500, 6_500), FaultTable::isolate)
                         .with(Trait.DISRUPTS_PRIMARY, Trait.AWAITS_FAILOVER, Trait.INCLUDES_REPLICA, Trait.PARTITION);
             case KILL_PRIMARY_AND_REPLICA ->
                 row("primary and replica killed", Target.PRIMARY, millis(2_000, 5_000), FaultTable::kill)
@@ -225,21 +225,21 @@ public final class FaultTable {
                 row("slot move cancelled", Target.SLOTS, NO_TIME, run -> moveSlots(run, SlotMover::startAndCancel))
                         .with(Trait.CLUSTER_ONLY, Trait.ATOMIC_MIGRATION, Trait.EXCLUSIVE);
             case SWALLOW_APP_PRIMARY ->
-                row("connections silent", Target.PRIMARY, FEW_SECONDS, FaultTable::holdClients)
+                row("traffic blackholed", Target.PRIMARY, FEW_SECONDS, FaultTable::holdClients)
                         .with(Trait.SPARES_REPLICAS);
             case LOSE_WRITES ->
                 row("writes lost", Target.PRIMARY, millis(2_000, 5_000), FaultTable::loseWrites)
                         .with(Trait.DISRUPTS_PRIMARY, Trait.AWAITS_FAILOVER);
             case GUARDED_EMPTY_PRIMARY ->
-                row("primary loses its data", Target.PRIMARY, NO_TIME, FaultTable::restartGuarded)
+                row("primary restarted empty", Target.PRIMARY, NO_TIME, FaultTable::restartGuarded)
                         .with(Trait.DISRUPTS_PRIMARY, Trait.SPARES_REPLICAS, Trait.EXCLUSIVE, Trait.CLIENT_DRILL_ONLY);
             // The same action as EMPTY_PRIMARY, but here the loss of confirmed writes counts as a violation.
             case UNGUARDED_EMPTY_PRIMARY ->
-                row("primary loses its data", Target.PRIMARY, NO_TIME, FaultTable::restartEmpty)
+                row("primary restarted empty", Target.PRIMARY, NO_TIME, FaultTable::restartEmpty)
                         .with(Trait.DISRUPTS_PRIMARY, Trait.EXCLUSIVE, Trait.CLIENT_DRILL_ONLY);
             // Some pauses outlast the usual timeout of a call.
             case PAUSE_APP ->
-                row("application frozen", Target.APPLICATION, millis(1_000, 8_000), FaultTable::freezeApplication)
+                row("application paused", Target.APPLICATION, millis(1_000, 8_000), FaultTable::freezeApplication)
                         .with(Trait.SPARES_REPLICAS, Trait.COMPANION, Trait.CLIENT_DRILL_ONLY);
         };
     }
@@ -260,7 +260,7 @@ public final class FaultTable {
 
     private static Runnable freezeApplication(FaultRun run) {
         LocalProcess application =
-                Objects.requireNonNull(run.context().application(), "the application has no process of its own");
+                Objects.requireNonNull(run.context().application(), "The application does not run in a separate process");
         run.setTargetName("the application");
         application.pause();
         return application::resume;
@@ -366,7 +366,7 @@ public final class FaultTable {
     private static void promote(FaultRun run) {
         for (int polls = 0; !run.hasFailedOver(); polls++) {
             if (polls == MAX_PROMOTION_POLLS) {
-                throw new IllegalStateException("it was not promoted within 30 s");
+                throw new IllegalStateException("The replica was not promoted within 30 s");
             }
             if (polls % PROMOTION_POLLS_PER_TRY == 0) {
                 run.server().command("CLUSTER", "FAILOVER");

@@ -30,8 +30,8 @@ public record GuardScript(@Nullable Path serverBin, String password) {
                 .flatMap(folder -> Stream.of(folder.resolve("redis-cli"), folder.resolve("valkey-cli")))
                 .filter(Files::isExecutable)
                 .findFirst()
-                .orElseThrow(() -> new IllegalArgumentException("guarded-empty-primary needs a redis-cli or valkey-cli,"
-                        + " and there is none on the PATH or next to --server-bin; install redis-tools"));
+                .orElseThrow(() -> new IllegalArgumentException("guarded-empty-primary requires redis-cli or valkey-cli,"
+                        + " but neither is on the PATH or next to --server-bin; install redis-tools"));
     }
 
     /** Kills the server, waits for the guard, and restarts the server without its data, with the arguments that the guard prints. */
@@ -48,7 +48,7 @@ public record GuardScript(@Nullable Path serverBin, String password) {
         try {
             server.restartEmpty(run(options));
         } catch (IOException e) {
-            throw new UncheckedIOException("cannot run the guard: " + e.getMessage(), e);
+            throw new UncheckedIOException("Cannot run the guard script: " + e.getMessage(), e);
         }
     }
 
@@ -74,7 +74,7 @@ public record GuardScript(@Nullable Path serverBin, String password) {
             String arguments = new String(guard.getInputStream().readAllBytes(), UTF_8).strip();
             int code = guard.onExit().join().exitValue();
             if (code != 0) {
-                throw new IllegalStateException("the guard ended with " + code + ": " + stderr);
+                throw new IllegalStateException("The guard script exited with code " + code + ": " + stderr);
             }
             return arguments.isEmpty() ? List.of() : List.of(arguments.split(" ", -1));
         } finally {

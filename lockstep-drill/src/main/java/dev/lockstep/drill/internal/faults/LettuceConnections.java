@@ -79,7 +79,7 @@ public record LettuceConnections(
                         .maintNotificationsConfig(MaintNotificationsConfig.disabled());
                 uris.get(0).setLibraryName("");
                 uris.get(0).setLibraryVersion("");
-                settings.add("RESP2 and no greeting with CLIENT, at which the proxy would close the connection");
+                settings.add("RESP2 without CLIENT commands in the handshake, because the proxy closes the connection on them");
             }
             client.setOptions(options.build());
             List<RedisCommands<String, String>> connections = uris.stream()
@@ -162,7 +162,7 @@ public record LettuceConnections(
                     primary.getTimeout(),
                     "RedisClusterClient, " + TWO_CONNECTIONS,
                     "topology refresh every " + Formats.duration(TOPOLOGY_REFRESH_PERIOD)
-                            + " and by every adaptive trigger (its default)");
+                            + " and on all adaptive triggers (the default)");
             return new LettuceConnections(
                     primary.sync(), replicas.sync(), settings, () -> shutdown(client, resources, primary, replicas));
         } catch (RuntimeException e) {

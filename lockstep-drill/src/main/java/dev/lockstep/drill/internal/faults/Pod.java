@@ -62,7 +62,7 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
             taskStream = new ObjectOutputStream(process.input());
         } catch (IOException e) {
             process.close();
-            throw new UncheckedIOException("A pod cannot be started", e);
+            throw new UncheckedIOException("Cannot start a pod (application process)", e);
         }
         Daemons.start("drill-pod" + number, this::readMessages);
     }
@@ -108,7 +108,7 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
 
     private void onTerminated(Throwable cause) {
         terminated.complete(new PodMain.Reply(
-                null, "Pod " + number + " has ended, or cannot be understood (" + cause + "). See its output above"));
+                null, "Pod " + number + " has exited or sent an invalid reply (" + cause + "). See its output above"));
     }
 
     public int number() {

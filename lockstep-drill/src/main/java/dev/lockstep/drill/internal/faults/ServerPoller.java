@@ -199,7 +199,7 @@ public final class ServerPoller implements AutoCloseable {
         ClusterView view = clusterViews.get(node);
         return view == null
                 ? node
-                : node + " (" + view.nodeCount() + " nodes, owners of slots at " + view.ownerPorts() + ", "
+                : node + " (" + view.nodeCount() + " nodes, slot owners on ports " + view.ownerPorts() + ", "
                         + view.problems() + ")";
     }
 
@@ -207,7 +207,7 @@ public final class ServerPoller implements AutoCloseable {
     String unhealthyReason() {
         Map<String, Integer> portsByNode = portsByNode();
         if (observed.isHealthy(portsByNode)) {
-            return "not recovered as seen by "
+            return "not yet healthy according to "
                     + disagreeingObservers(portsByNode).stream()
                             .map(this::describe)
                             .collect(Collectors.joining("; "));
@@ -216,9 +216,9 @@ public final class ServerPoller implements AutoCloseable {
                 .flatMap(shard -> shard.nodes(NodeLane.State.REPLICA).stream())
                 .toList();
         List<String> strays = observed.strayReplicas();
-        return "the primaries are " + String.join(", ", observed.primaries()) + ", in step with them "
+        return "primaries: " + String.join(", ", observed.primaries()) + "; replicas in sync: "
                 + String.join(", ", replicas)
-                + (strays.isEmpty() ? "" : ", and of another shard " + String.join(", ", strays));
+                + (strays.isEmpty() ? "" : "; replicas of the wrong shard: " + String.join(", ", strays));
     }
 
     /** Whether one primary leads all data nodes of this shard, as they report it themselves. */

@@ -52,14 +52,14 @@ final class SimulatedEndpoints implements AutoCloseable {
         if (model.loadBalanced()) {
             // A Kubernetes pod is ready as long as it responds, whatever its role.
             addresses.add(new Address(
-                    "the address",
+                    "endpoint",
                     deployment.dataNodes(),
                     () -> nodes(State.PRIMARY, State.OUSTED, State.REPLICA, State.CATCHING_UP)));
         } else {
-            addresses.add(new Address("the address", List.of(deployment.primary()), () -> nodes(State.PRIMARY)));
+            addresses.add(new Address("endpoint", List.of(deployment.primary()), () -> nodes(State.PRIMARY)));
         }
         if (model.hasReader()) {
-            addresses.add(new Address("the address for reads", deployment.replicas(), this::readerNodes));
+            addresses.add(new Address("reader endpoint", deployment.replicas(), this::readerNodes));
         }
     }
 
@@ -84,7 +84,7 @@ final class SimulatedEndpoints implements AutoCloseable {
             } else if (nowNanos - address.lastCorrectNanos >= LAG.toNanos()) {
                 address.endpoint.moveTo(desiredNodes);
                 address.lastCorrectNanos = nowNanos;
-                progress.accept(address.name + " now leads to "
+                progress.accept(address.name + " now points to "
                         + desiredNodes.stream().map(LocalServer::name).collect(Collectors.joining(", ")));
             }
         }
@@ -96,8 +96,8 @@ final class SimulatedEndpoints implements AutoCloseable {
     }
 
     String description() {
-        return "clients are given only the model \"" + model.id() + "\" of an endpoint, which follows the nodes "
-                + Formats.duration(LAG) + " late";
+        return "clients connect only through a simulated \"" + model.id() + "\" endpoint, which follows role changes after "
+                + Formats.duration(LAG);
     }
 
     @Override

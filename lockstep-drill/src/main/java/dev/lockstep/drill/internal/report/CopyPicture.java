@@ -77,7 +77,7 @@ public final class CopyPicture {
             double x = axis.x(kill.atNanos());
             svg.add(
                     "<line x1=\"%.1f\" x2=\"%.1f\" y1=\"30\" y2=\"%.1f\" stroke=\"var(--fault)\""
-                            + " stroke-width=\"1.4\"><title>a copier killed</title></line>",
+                            + " stroke-width=\"1.4\"><title>sync process killed</title></line>",
                     x, x, BOTTOM);
         });
     }
@@ -109,7 +109,7 @@ public final class CopyPicture {
         }
         drawChart(
                 LAG_TOP,
-                "behind",
+                "lag",
                 Formats.number(Math.round(maxLagBytes / 1024)) + " KiB",
                 "var(--bad)",
                 points.toString());

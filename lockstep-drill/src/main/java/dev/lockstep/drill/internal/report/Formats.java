@@ -7,7 +7,7 @@ import java.util.Locale;
 public final class Formats {
 
     /** The label for durable writes that were executed, but that too few replicas confirmed in time. */
-    public static final String UNCONFIRMED_LABEL = "durable writes told \"not on all replicas yet\"";
+    public static final String UNCONFIRMED_LABEL = "durable writes not confirmed in time";
 
     private Formats() {}
 

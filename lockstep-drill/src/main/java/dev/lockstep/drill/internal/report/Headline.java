@@ -15,21 +15,21 @@ import java.util.List;
  */
 public final class Headline {
     public static final String EMPTY_PRIMARY_NOTE =
-            "The replicas copied a primary that came back empty. No client can prevent that;"
-                    + " the guard can (docs/guard.md).";
+            "The primary restarted empty, and its replicas resynced from it. No client can prevent this;"
+                    + " the guard script can (docs/guard.md).";
 
     private Headline() {}
 
     /** The verdict on the client under test, in one sentence. */
     public static String of(DrillResult result) {
         ClientResult client = result.clients().get(0);
-        String calls = Formats.number(client.figures().calls()) + " calls through "
+        String calls = Formats.count(client.figures().calls(), "call") + " across "
                 + Formats.count(result.faults().size(), "fault") + failoverSuffix(result) + ".";
         return verdictPhrase(result)
                 + switch (result.verdict().kind()) {
                     case VALID -> ": " + calls;
                     case INVALID -> " in " + calls;
-                    case UNKNOWN -> " of " + client.name() + " to say.";
+                    case UNKNOWN -> " to verify " + client.name() + ".";
                 };
     }
 
@@ -37,14 +37,14 @@ public final class Headline {
     public static String verdictPhrase(DrillResult result) {
         ClientResult client = result.clients().get(0);
         if (serversLostWrites(result)) {
-            return "Without the guard, the servers lost "
+            return "Without the guard script, the servers lost "
                     + Formats.count(client.figures().lost(), "write");
         }
         return switch (result.verdict().kind()) {
             case VALID ->
-                client.name() + " kept every promise" + (client.notJudged().isEmpty() ? "" : " that it made here");
-            case INVALID -> client.name() + " broke " + Formats.count(client.violations(), "promise");
-            case UNKNOWN -> "The drill did not see enough";
+                client.name() + " met all guarantees" + (client.notJudged().isEmpty() ? "" : " that apply here");
+            case INVALID -> client.name() + " had " + Formats.count(client.violations(), "guarantee violation");
+            case UNKNOWN -> "The drill collected too little evidence";
         };
     }
 
@@ -88,8 +88,8 @@ public final class Headline {
                 }
             }
             observations.add(Formats.count(control.figures().callsFailed(), "failed call"));
-            observations.add(Formats.millis(control.figures().writes().stall()) + " without a write");
-            sentences.add(control.name() + ", at the same time on the same servers: " + String.join(", ", observations)
+            observations.add("longest write outage " + Formats.millis(control.figures().writes().stall()));
+            sentences.add(control.name() + ", running concurrently on the same servers: " + String.join(", ", observations)
                     + ".");
         }
         return String.join(" ", sentences);

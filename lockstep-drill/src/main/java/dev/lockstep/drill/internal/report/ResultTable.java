@@ -16,7 +16,7 @@ import java.util.function.ToLongFunction;
 public final class ResultTable<T> {
 
     /** The cell text for a guarantee that the client does not support. */
-    public static final String NOT_JUDGED = "not judged";
+    public static final String NOT_JUDGED = "not checked";
 
     /** @param meaning the explanation below the title in HTML; empty if the title is enough */
     private record Line(Row row, String meaning) {}

@@ -160,7 +160,7 @@ public final class TimelinePicture {
     static String stateLabel(NodeLane.State state) {
         return switch (state) {
             case PRIMARY -> "primary";
-            case OUSTED -> "ousted primary";
+            case OUSTED -> "deposed primary";
             case REPLICA -> "replica";
             case CATCHING_UP -> "catching up";
             case SILENT -> "silent";
@@ -258,7 +258,7 @@ public final class TimelinePicture {
         List<Integer> failures = calls.callsFailed();
         for (int i = 0; i < failures.size(); i++) {
             double x = axis.x(i * bucketNanos);
-            double depth = drawBar(x, width, bottom + 1, failures.get(i), "var(--bad)", "calls failed");
+            double depth = drawBar(x, width, bottom + 1, failures.get(i), "var(--bad)", "failed calls");
             drawBar(
                     x,
                     width,
@@ -272,8 +272,8 @@ public final class TimelinePicture {
                 double middle = axis.x(i * bucketNanos + bucketNanos / 2);
                 double size = Math.min(7, 2.6 + Math.sqrt(violations) * 0.5);
                 svg.add(
-                        "<path d=\"M%.1f %.1fl%.1f %.1fl-%.1f %.1fl-%.1f -%.1fz\" fill=\"var(--bad)\"><title>%d broken"
-                                + " promises</title></path>",
+                        "<path d=\"M%.1f %.1fl%.1f %.1fl-%.1f %.1fl-%.1f -%.1fz\""
+                                + " fill=\"var(--bad)\"><title>violations: %d</title></path>",
                         middle, top + 8 - size, size, size, size, size, size, size, violations);
             }
         }

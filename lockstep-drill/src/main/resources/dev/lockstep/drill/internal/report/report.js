@@ -11,7 +11,7 @@
     hair.setAttribute("x1", x); hair.setAttribute("x2", x); hair.style.display = "";
     const roles = lanes.filter(l => t >= l.dataset.from && t < l.dataset.to).map(l => l.dataset.lane).join(", ");
     out.textContent = (t / 1000).toFixed(2) + " s · " + roles + series.map(s => { const [r, w, f, v] = s.rows.map(a => a[i] || 0);
-      return " · " + s.name + ": " + Math.round((r + w) * 1000 / bucket) + " calls/s" + (f ? ", " + f + " failed" : "") + (v ? ", " + v + " broken promises" : ""); }).join("");
+      return " · " + s.name + ": " + Math.round((r + w) * 1000 / bucket) + " calls/s" + (f ? ", " + f + " failed" : "") + (v ? ", " + v + (v === 1 ? " violation" : " violations") : ""); }).join("");
   });
   svg.addEventListener("mouseleave", () => { hair.style.display = "none"; });
 })();

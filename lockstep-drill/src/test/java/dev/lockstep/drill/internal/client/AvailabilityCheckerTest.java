@@ -47,7 +47,7 @@ class AvailabilityCheckerTest {
 
         assertThat(ClientJudge.judge("client", List.of(), new Script().history(), conditions, 1)
                         .verdict())
-                .isEqualTo(new Verdict(Verdict.Kind.INVALID, List.of("read not answered: 1 of 1 judged")));
+                .isEqualTo(new Verdict(Verdict.Kind.INVALID, List.of("read unavailable: 1 of 1 checked")));
     }
 
     @Test

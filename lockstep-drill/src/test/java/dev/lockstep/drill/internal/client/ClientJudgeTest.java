@@ -54,7 +54,7 @@ class ClientJudgeTest {
         Verdict verdict = verdict(healthy(200).read(WRITER, Op.READ_REPLICA, 0, 600), 5, null);
 
         assertThat(verdict.kind()).isEqualTo(Verdict.Kind.INVALID);
-        assertThat(verdict.reasons()).containsExactly("own write not read: 1 of 202 judged");
+        assertThat(verdict.reasons()).containsExactly("read-your-writes violation: 1 of 202 checked");
     }
 
     @Test
@@ -66,7 +66,8 @@ class ClientJudgeTest {
         assertThat(verdict.kind()).isEqualTo(Verdict.Kind.UNKNOWN);
         assertThat(verdict.reasons())
                 .containsExactly(
-                        "Only 0 calls of its shard fell into the fault \"node-2 killed, back later\"; 100 are needed");
+                        "Too few calls to the affected shard during the fault \"node-2: killed, restarted later\":"
+                                + " 0, but 100 are required");
     }
 
     @Test
@@ -75,7 +76,7 @@ class ClientJudgeTest {
 
         assertThat(verdict.kind()).isEqualTo(Verdict.Kind.UNKNOWN);
         assertThat(verdict.reasons())
-                .containsExactly("Only 199 calls fell into the fault \"node-2 killed, back later\"; 200 are needed");
+                .containsExactly("Too few calls during the fault \"node-2: killed, restarted later\": 199, but 200 are required");
     }
 
     @Test

@@ -58,12 +58,12 @@ class DrillPictureTest {
         assertThat(stale).isPositive();
         assertThat(texts(result, "text"))
                 .contains(Headline.of(result), "replica killed", "replica added", "primary killed")
-                .containsSubsequence("Lockstep", "0 stale reads", "1.6 s without a write", "0 calls failed")
+                .containsSubsequence("Lockstep", "0 stale reads", "1.6 s write outage", "0 failed calls")
                 .containsSubsequence(
                         "Plain Lettuce",
                         Formats.number(stale) + " stale reads",
-                        "6.8 s without a write",
-                        "13 calls failed");
+                        "6.8 s write outage",
+                        "13 failed calls");
     }
 
     @Test
@@ -71,7 +71,7 @@ class DrillPictureTest {
         assertThat(texts(result, "title")).containsExactly(Headline.of(result));
         assertThat(texts(result, "desc").get(0))
                 .startsWith("Faults: replica killed at 3.0 s, replica added at 12.0 s, primary killed at 20.0 s. "
-                        + "Lockstep: 0 stale reads, 1.6 s without a write, 0 calls failed. Plain Lettuce: ");
+                        + "Lockstep: 0 stale reads, 1.6 s write outage, 0 failed calls. Plain Lettuce: ");
     }
 
     @Test

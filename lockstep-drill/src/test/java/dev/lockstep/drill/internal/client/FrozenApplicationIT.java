@@ -107,14 +107,14 @@ class FrozenApplicationIT {
     void aDrillWhoseApplicationDiesHasNoVerdict() {
         Drill drill = inThePause(() -> application().orElseThrow().destroyForcibly());
 
-        assertThatThrownBy(drill::run).hasMessageStartingWith("Pod 1 has ended");
+        assertThatThrownBy(drill::run).hasMessageStartingWith("Pod 1 has exited");
     }
 
     private static Drill inThePause(Runnable action) {
         return new Drill(pausedAroundAFailover(DrillSettings.Topology.SENTINEL)).listener(new DrillListener() {
             @Override
             public void onFault(long atNanos, String what) {
-                if (what.startsWith("the application frozen")) {
+                if (what.startsWith("the application: paused")) {
                     action.run();
                 }
             }

@@ -167,12 +167,12 @@ class UnkeptPromisesTest {
                 story.failovers(),
                 story.nodes(),
                 List.of(client, story.clients().get(1)));
-        String sentence = "Not judged, since the endpoint is a proxy: " + DURABLE_WRITES.description();
+        String sentence = "Not checked, because the endpoint is a proxy: " + DURABLE_WRITES.description();
 
         assertThat(VerdictTable.text(result))
                 .contains(sentence)
-                .containsPattern("confirmed write lost +not judged +\\d");
-        assertThat(Report.html(result)).contains(sentence, "Lockstep kept every promise that it made here");
-        assertThat(VerdictTable.text(story) + Report.html(story)).doesNotContainIgnoringCase("not judged");
+                .containsPattern("confirmed write lost +not checked +\\d");
+        assertThat(Report.html(result)).contains(sentence, "Lockstep met all guarantees that apply here");
+        assertThat(VerdictTable.text(story) + Report.html(story)).doesNotContainIgnoringCase("not checked");
     }
 }

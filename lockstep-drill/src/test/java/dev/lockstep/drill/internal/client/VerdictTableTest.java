@@ -31,7 +31,7 @@ class VerdictTableTest {
                 .isEqualTo(new VerdictTable.Row("verdict", List.of("VALID", "INVALID"), List.of(false, true)));
         assertThat(rows)
                 .extracting(VerdictTable.Row::title)
-                .contains("own write not read", "applied twice", "acknowledged INCR and RPUSH lost", "calls failed");
+                .contains("read-your-writes violation", "applied twice", "acknowledged INCR/RPUSH lost", "failed calls");
         assertThat(rows).allSatisfy(row -> assertThat(row.cells()).hasSize(2));
     }
 
@@ -41,14 +41,14 @@ class VerdictTableTest {
 
         assertThat(lines.get(0)).endsWith("Lockstep   Plain Lettuce");
         assertThat(lines.get(1)).startsWith("  verdict").endsWith("VALID         INVALID");
-        assertThat(lines.get(lines.size() - 1)).startsWith("  Plain Lettuce: own write not read: ");
+        assertThat(lines.get(lines.size() - 1)).startsWith("  Plain Lettuce: read-your-writes violation: ");
     }
 
     @Test
     void countsApartWhatWasToldAsAskedFor() {
         assertThat(VerdictTable.rows(result))
                 .filteredOn(row -> row.title().equals(Formats.UNCONFIRMED_LABEL)
-                        || row.title().equals("calls failed"))
+                        || row.title().equals("failed calls"))
                 .extracting(VerdictTable.Row::cells)
                 .containsExactly(List.of("0", "13"), List.of("16", "-"));
     }
@@ -56,23 +56,23 @@ class VerdictTableTest {
     @Test
     void saysInOneSentenceWhatCameOut() {
         assertThat(Headline.of(result))
-                .startsWith("Lockstep kept every promise: ")
-                .endsWith(" calls through 3 faults and 1 failover.");
+                .startsWith("Lockstep met all guarantees: ")
+                .endsWith(" calls across 3 faults and 1 failover.");
         assertThat(Headline.lead(result))
-                .startsWith("Plain Lettuce, at the same time on the same servers: ")
-                .contains(" × own write not read", " failed calls");
+                .startsWith("Plain Lettuce, running concurrently on the same servers: ")
+                .contains(" × read-your-writes violation", " failed calls");
     }
 
     @Test
     void blamesTheServersOnlyForWhatAnUnguardedPrimaryWiped() {
         DrillResult wiped = lostFive(FaultKind.UNGUARDED_EMPTY_PRIMARY, Anomaly.CONFIRMED_WRITE_LOST);
         assertThat(Headline.of(wiped))
-                .isEqualTo("Without the guard, the servers lost 5 writes in 90 calls through 1 fault.");
+                .isEqualTo("Without the guard script, the servers lost 5 writes in 90 calls across 1 fault.");
         assertThat(VerdictTable.text(wiped)).contains(Headline.of(wiped), Headline.EMPTY_PRIMARY_NOTE);
         assertThat(Headline.of(lostFive(FaultKind.UNGUARDED_EMPTY_PRIMARY, Anomaly.LOSS_NOT_REPORTED)))
-                .startsWith("Lockstep broke");
+                .matches("Lockstep had [0-9,]+ guarantee violation.*");
         assertThat(Headline.of(lostFive(FaultKind.GUARDED_EMPTY_PRIMARY, Anomaly.CONFIRMED_WRITE_LOST)))
-                .startsWith("Lockstep broke");
+                .matches("Lockstep had [0-9,]+ guarantee violation.*");
     }
 
     private DrillResult lostFive(FaultKind fault, Anomaly anomaly) {

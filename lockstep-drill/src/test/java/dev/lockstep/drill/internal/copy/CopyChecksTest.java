@@ -37,32 +37,32 @@ class CopyChecksTest {
     @Test
     void findsWhatIsMissingAndWhatIsTooMuch() {
         assertThat(CopyChecks.differences(SOURCE, without("list:1"), 0))
-                .containsOnly(Map.entry("list:1", "is missing in the target"));
+                .containsOnly(Map.entry("list:1", "is missing from the target"));
         assertThat(CopyChecks.differences(SOURCE, with("list:9", new KeyContent("list", -1, List.of("e"))), 0))
-                .containsOnly(Map.entry("list:9", "is only in the target"));
+                .containsOnly(Map.entry("list:9", "exists only in the target"));
     }
 
     @Test
     void findsAnotherTypeTimeOrValue() {
         assertThat(CopyChecks.differences(SOURCE, with("list:1", new KeyContent("set", -1, List.of("e1", "e2"))), 0)
                         .get("list:1"))
-                .isEqualTo("is a list in the source and a set in the target");
+                .isEqualTo("is a list in the source but a set in the target");
         assertThat(CopyChecks.differences(SOURCE, with("list:2", new KeyContent("list", 1_001, List.of("e3"))), 0)
                         .get("list:2"))
-                .startsWith("expires at 1000 in the source and at 1001 in the target");
+                .startsWith("expires at 1000 in the source but at 1001 in the target");
         assertThat(CopyChecks.differences(SOURCE, with("list:1", new KeyContent("list", -1, List.of("e2"))), 0)
                         .get("list:1"))
                 .isEqualTo(
-                        "is a list of 2 in the source and 1 in the target, the first that differs: \"e1\" and \"e2\"");
+                        "is a list of length 2 in the source and 1 in the target; first difference: \"e1\" vs. \"e2\"");
     }
 
     @Test
     void findsWhatATargetDidNotKeepWhileItsSourceWasEmpty() {
         assertThat(CopyChecks.lostKeys(SOURCE, SOURCE, 999)).isEmpty();
         assertThat(CopyChecks.lostKeys(SOURCE, without("list:1"), 999))
-                .containsOnly(Map.entry("list:1", "is gone from the target"));
+                .containsOnly(Map.entry("list:1", "was deleted from the target"));
         assertThat(CopyChecks.lostKeys(SOURCE, with("list:1", new KeyContent("list", -1, List.of("e1"))), 999))
-                .containsOnly(Map.entry("list:1", "has another value in the target"));
+                .containsOnly(Map.entry("list:1", "has a different value in the target"));
         assertThat(CopyChecks.lostKeys(SOURCE, Map.of(), 999)).hasSize(3);
     }
 
@@ -77,10 +77,10 @@ class CopyChecksTest {
         assertThat(CopyChecks.emptySourceFinding(3, Map.of(), true).found()).isZero();
         CopyResult.Judged silent = CopyChecks.emptySourceFinding(3, Map.of(), false);
         assertThat(silent.found()).isEqualTo(1);
-        assertThat(silent.evidence()).containsExactly("the copy did not say that the source has lost its data");
+        assertThat(silent.evidence()).containsExactly("sync did not report that the source had lost its data");
         CopyResult.Judged emptied = CopyChecks.emptySourceFinding(3, CopyChecks.lostKeys(SOURCE, Map.of(), 999), true);
         assertThat(emptied.found()).isEqualTo(3);
-        assertThat(emptied.evidence()).contains("counter:1 is gone from the target");
+        assertThat(emptied.evidence()).contains("counter:1 was deleted from the target");
     }
 
     @Test
@@ -90,7 +90,7 @@ class CopyChecksTest {
         assertThat(CopyChecks.wrongCounters(sums, with("counter:1", new KeyContent("string", -1, List.of("5")))))
                 .isEmpty();
         assertThat(CopyChecks.wrongCounters(sums, with("counter:1", new KeyContent("string", -1, List.of("8")))))
-                .containsEntry("counter:1", "is 8 in the target; acknowledged was 5, and 2 perhaps");
+                .containsEntry("counter:1", "is 8 in the target; expected 5, plus up to 2 from writes with unknown outcome");
         assertThat(CopyChecks.wrongCounters(sums, without("counter:1"))).containsOnlyKeys("counter:1");
     }
 
@@ -101,9 +101,9 @@ class CopyChecksTest {
         assertThat(CopyChecks.wrongElements(Set.of("e1", "e2"), Set.of("e3", "e4"), SOURCE))
                 .isEmpty();
         assertThat(CopyChecks.wrongElements(Set.of("e1", "e2", "e3", "e4"), Set.of(), SOURCE))
-                .containsExactly("e4 was pushed and is in no list of the target");
+                .containsExactly("e4 was pushed but is not in any list in the target");
         assertThat(CopyChecks.wrongElements(Set.of("e1", "e2"), Set.of(), SOURCE))
-                .containsExactly("e3 was never pushed and is in [list:2]");
+                .containsExactly("e3 was never pushed but appears in [list:2]");
         Map<String, KeyContent> doubled = with("list:2", new KeyContent("list", -1, List.of("e3", "e2")));
         assertThat(CopyChecks.duplicateElements(SOURCE)).isEmpty();
         assertThat(CopyChecks.duplicateElements(doubled))

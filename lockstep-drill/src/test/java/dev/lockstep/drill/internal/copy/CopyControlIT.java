@@ -103,7 +103,7 @@ class CopyControlIT {
             reader.poll();
             write(node, "RPOP list:{0}:0");
             reader.poll();
-            assertThat(reader.finding().evidence()).containsExactly("e2 was twice in list:{0}:0");
+            assertThat(reader.finding().evidence()).containsExactly("e2 appeared twice in list:{0}:0");
             assertThat(reader.finding().judged()).isEqualTo(6);
         }
     }

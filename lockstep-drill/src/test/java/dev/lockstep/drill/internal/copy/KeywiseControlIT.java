@@ -44,8 +44,8 @@ class KeywiseControlIT {
             assertThat(judgement.verdict().reasons())
                     .singleElement()
                     .asString()
-                    .startsWith("1 values")
-                    .endsWith("witness:1 was [1] in the target, and never in the source");
+                    .startsWith("values read from the target that the source never had: 1,")
+                    .endsWith("witness:1 was [1] in the target, a value that the source never had");
         }
     }
 

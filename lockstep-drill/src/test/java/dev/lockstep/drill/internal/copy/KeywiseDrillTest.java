@@ -57,10 +57,10 @@ class KeywiseDrillTest {
         CopyDrillSettings usual = CopyDrillSettings.random(1);
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> usual.between(CLUSTER, null).withoutPsync(Changes.NONE))
-                .withMessageContaining("leave them out");
+                .withMessageContaining("remove the conflicting options");
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> usual.withoutPsync(Changes.NONE).withFaults(EnumSet.of(CopyFault.KILL_COPIER)))
-                .withMessageContaining("leave them out");
+                .withMessageContaining("remove the conflicting options");
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> usual.withFaults(EnumSet.of(CopyFault.BREAK_FEED)))
                 .withMessageContaining("got break-feed");
@@ -96,14 +96,14 @@ class KeywiseDrillTest {
         assertThat(wrong(false, "", "1 1", "", "1 1", "101 101")).isEmpty();
         for (String value : List.of("1", "1 101", "1 1 1 1", "2 2", "201 201", "WRONGTYPE")) {
             assertThat(wrong(true, value))
-                    .containsExactly("witness:1 was [" + value + "] in the target, and never in the source");
+                    .containsExactly("witness:1 was [" + value + "] in the target, a value that the source never had");
         }
     }
 
     @Test
     void aValueMayGoBackOnlyInADrillWithAFailover() {
         assertThat(wrong(true, "101 101", "1 1")).isEmpty();
-        assertThat(wrong(false, "101 101", "", "1 1")).containsExactly("witness:1 went back from write 101 to write 1");
+        assertThat(wrong(false, "101 101", "", "1 1")).containsExactly("witness:1 regressed from write 101 to write 1");
     }
 
     @Test

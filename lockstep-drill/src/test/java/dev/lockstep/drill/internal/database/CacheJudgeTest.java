@@ -130,7 +130,8 @@ class CacheJudgeTest {
                         new Verdict(
                                 Verdict.Kind.INVALID,
                                 List.of(
-                                        "1 writer did not come back, while each writer without a cache finished 30 transactions")));
+                                        "1 writer did not recover, while each writer without a cache completed 30"
+                                                + " transactions")));
     }
 
     @Test
@@ -154,7 +155,7 @@ class CacheJudgeTest {
         CacheResult result = judged(story().read(1, 100, 101), 0, "not whole");
 
         assertThat(result.verdict())
-                .isEqualTo(new Verdict(Verdict.Kind.INVALID, List.of("old reads: 1 of 2,001 judged")));
+                .isEqualTo(new Verdict(Verdict.Kind.INVALID, List.of("stale reads: 1 of 2,001 checked")));
         assertThat(result.violations()).isEqualTo(1);
     }
 
@@ -177,7 +178,7 @@ class CacheJudgeTest {
         }
 
         assertThat(judged(story, 1, null).verdict().reasons())
-                .containsExactly("30 of 2,031 calls failed: it may have kept its promise by refusing");
+                .containsExactly("30 of 2,031 calls failed: the cache may have avoided stale reads by rejecting calls");
     }
 
     @Test
@@ -189,7 +190,8 @@ class CacheJudgeTest {
 
         assertThat(judged(story, 1, null).verdict().reasons())
                 .containsExactly(
-                        "Redis answered only 10.0% of the reads: it may have kept its promise by asking the database");
+                        "Redis served only 10.0% of the reads: the cache may have avoided stale reads by querying"
+                                + " the database");
     }
 
     @Test

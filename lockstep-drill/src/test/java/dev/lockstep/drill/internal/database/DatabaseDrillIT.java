@@ -136,6 +136,6 @@ class DatabaseDrillIT {
         assertThat(result.verdict().reasons())
                 .singleElement()
                 .asString()
-                .startsWith("jammed: 12 writers did not come back");
+                .startsWith("jammed: 12 writers did not recover");
     }
 }

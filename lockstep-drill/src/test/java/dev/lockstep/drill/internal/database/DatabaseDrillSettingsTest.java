@@ -108,7 +108,7 @@ class DatabaseDrillSettingsTest {
 
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> new DatabaseSetup(Set.of(), folder, driver, null, null, false, true))
-                .withMessageContaining("needs one jar of zstd-jni beside the driver");
+                .withMessageContaining("requires exactly one zstd-jni jar next to the JDBC driver");
         Path zstd = Files.createFile(folder.resolve("zstd-jni.jar"));
         assertThat(BinlogJars.findNextTo(driver)).containsExactly(binlog, zstd);
     }
@@ -133,10 +133,10 @@ class DatabaseDrillSettingsTest {
     void refusesWhatCannotBeDone() {
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> brief(SENTINEL, 1).withDuration(Duration.ofSeconds(5)))
-                .withMessage("the duration of a drill of caches must be 10 s to 1 h; got 5s");
+                .withMessage("The duration of a database drill must be between 10s and 1h, but was 5s");
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> brief(SENTINEL, 1).withFaults(Set.of(FaultKind.MOVE_SLOTS)))
-                .withMessage("move-slots cannot be applied to a sentinel");
+                .withMessage("move-slots is not supported with --topology sentinel");
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> DatabaseSetup.USUAL.withFaults(Set.of(DatabaseFault.STALE_ADDRESS)))
                 .withMessageContaining("add switchover");

@@ -70,11 +70,12 @@ class DatabaseReportTest {
         assertThat(result.verdict()).isEqualTo(new Verdict(Verdict.Kind.VALID, List.of()));
         assertThat(result.headline())
                 .isEqualTo(
-                        "Lockstep's caches agreed with the database as promised: 4,000 reads through 1 fault and 1 failover.");
+                        "Lockstep's caches met their consistency guarantees: 4,000 reads across 1 fault and 1"
+                                + " failover.");
         assertThat(result.controls())
-                .isEqualTo("evict after commit: nothing old. delayed double delete: 1,990 old reads, 1 key left old.");
+                .isEqualTo("evict after commit: no stale data. delayed double delete: 1,990 stale reads, 1 key left stale.");
         assertThat(result.text())
-                .contains("verdict", "VALID", "INVALID", "delayed double delete: keys left old: 1 of 40 judged");
+                .contains("verdict", "VALID", "INVALID", "delayed double delete: keys left stale: 1 of 40 checked");
     }
 
     @Test
@@ -93,9 +94,10 @@ class DatabaseReportTest {
         assertThat(text.lines().filter(line -> line.startsWith("    Row 0"))).hasSize(10);
         assertThat(text)
                 .contains(
-                        "    Row 0: a read from 6.000 s to 6.001 s got version 1 of transaction 0; version 2 of transaction 2"
-                                + " had been committed at 0.045 s; ann read it, and bob loaded it from a replica\n",
-                        "; what the last failover lost had been repeated by 5.000 s\n");
+                        "    Row 0: a read from 6.000 s to 6.001 s returned version 1 of transaction 0; version 2"
+                                + " of transaction 2"
+                                + " had been committed at 0.045 s; read by ann; bob loaded it from a replica\n",
+                        "; the invalidations lost in the last failover had been replayed by 5.000 s\n");
     }
 
     @Test
@@ -122,13 +124,13 @@ class DatabaseReportTest {
 
         assertThat(result.verdict().kind()).isEqualTo(Verdict.Kind.VALID);
         assertThat(result.headline())
-                .endsWith("Writers came back after 1 fault of the database, and were late after 1.");
+                .endsWith("Writers recovered from 1 database fault; recovery was slow after 1 of them.");
         assertThat(List.of(result.text(), DatabaseReport.html(result)))
                 .allSatisfy(text -> assertThat(text)
                         .contains(
-                                "pod 2 stopped from 1.000 s to 3.000 s",
-                                "writers back later than without a cache",
-                                "old, and excused"));
+                                "pod 2: stopped from 1.000 s to 3.000 s",
+                                "extra writer recovery time vs. no cache",
+                                "stale, but exempt"));
     }
 
     @Test
@@ -141,7 +143,7 @@ class DatabaseReportTest {
                         "and 1,982 more",
                         "PostgreSQL 14 &lt;&amp;&gt;",
                         Disagreement.OLD_READ.meaning(),
-                        "40 rows for each cache")
+                        "40 rows per cache")
                 .doesNotContain("{{", "http://", "https://", "<&>");
     }
 }

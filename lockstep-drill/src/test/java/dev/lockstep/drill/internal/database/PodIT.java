@@ -33,8 +33,8 @@ class PodIT {
                 return true;
             };
 
-            assertThatThrownBy(pod.submit(fatal)::join).hasMessageContaining("Pod 2 has ended");
-            assertThatThrownBy(pod::status).hasMessageContaining("Pod 2 has ended");
+            assertThatThrownBy(pod.submit(fatal)::join).hasMessageContaining("Pod 2 has exited");
+            assertThatThrownBy(pod::status).hasMessageContaining("Pod 2 has exited");
         }
     }
 }

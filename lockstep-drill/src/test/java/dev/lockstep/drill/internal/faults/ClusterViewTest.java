@@ -29,6 +29,6 @@ class ClusterViewTest {
     @Test
     void takesNothingForNobody() {
         assertThat(ClusterView.parse("")).isEqualTo(new ClusterView(0, Set.of(), ""));
-        assertThat(ClusterView.parse("ERR").problems()).isEqualTo("it says \"ERR\"");
+        assertThat(ClusterView.parse("ERR").problems()).isEqualTo("unexpected reply \"ERR\"");
     }
 }

@@ -35,7 +35,7 @@ class StrayReplicasIT {
                         "CLUSTER", "REPLICATE", String.valueOf(primaries.get(1).command("CLUSTER", "MYID")));
                 await().atMost(20, SECONDS).until(() -> observed.strayReplicas().equals(List.of(stray.name())));
                 assertThat(watch.isHealthy()).isFalse();
-                assertThat(watch.unhealthyReason()).endsWith("and of another shard " + stray.name());
+                assertThat(watch.unhealthyReason()).endsWith("; replicas of the wrong shard: " + stray.name());
 
                 List<String> reported = new ArrayList<>();
                 StrayReplicas strayReplicas = new StrayReplicas(redis, observed, reported::add);
@@ -47,7 +47,7 @@ class StrayReplicasIT {
                 assertThat(redis.replicas(primaries.get(0))).contains(stray);
                 assertThat(reported)
                         .containsExactly(
-                                stray.name() + " of shard 1 followed another shard: told to follow its own again");
+                                stray.name() + " of shard 1: was replicating another shard, reattached to its own");
             }
         }
     }
