@@ -4,29 +4,29 @@
 
 usage() {
   printf '%s\n' "Usage: guard.sh --self HOST:PORT OPTION... [-- SERVER ARGUMENT...]
-Run it before the server starts. It asks the other servers, and waits until this one can start without emptying them.
+Run it before the server starts. It queries the other servers, and waits until this one can start without emptying them.
 Then it prints what to add to the server's arguments: nothing, or --replicaof HOST PORT. After --, it starts the server itself.
 
   --self HOST:PORT       This server. Repeat it for each name under which the others know it
   --peer HOST:PORT       Another data server. Repeat it, or separate addresses with commas. The list may include this server
-  --sentinel HOST:PORT   A sentinel, likewise
+  --sentinel HOST:PORT   A sentinel. Repeat it, or separate addresses with commas
   --name NAME            The name under which the sentinels monitor the primary
   --cluster FILE         This is a node of a Redis Cluster, and FILE is its nodes.conf, which may be missing
   --data PATH            Where this server keeps its data: its appendonlydir, its appendonly.aof or its dump.rdb
   --trust-log            The append-only file has every write, as with appendfsync always: do not wait for a failover
-  --sentinel-files       The sentinels keep their files: do not trust those that seem to have lost them
-  --wait SECONDS         How long to wait in all; default 60
-  --timeout SECONDS      How long to wait for one answer; default 2
-  --first                For the primary, at the very first start: start it after the wait instead of ending with 4
-  --first-file FILE      The same, at once and for one start, if somebody makes FILE while the guard waits. It removes an older FILE
+  --sentinel-files       The sentinels persist their configuration: do not trust those that seem to have lost it
+  --wait SECONDS         Total time to wait; default 60
+  --timeout SECONDS      Timeout for each reply; default 2
+  --first                For the primary, at the very first start: start it after the wait instead of exiting with code 4
+  --first-file FILE      Like --first, but immediately and for one start, if FILE is created while the guard waits. An existing FILE is removed
   --user NAME            The ACL user of the data servers. The password is in REDISCLI_AUTH
   --sentinel-user NAME   The ACL user of the sentinels. The password is in REDIS_SENTINEL_PASSWORD
   --tls, --cacert FILE, --cert FILE, --key FILE    As for redis-cli
   --cli FILE             The redis-cli or valkey-cli; by default the one on the PATH
 
-Exit codes: 0 the server may start. 2 wrong usage, or a command that would drop the decision. 3 another server holds the data and has not
-taken over; if a replica can be promoted, the output is its HOST PORT. 4 servers that may hold the data, or sentinels that know where it
-is, do not answer. 5 a server refuses the guard."
+Exit codes: 0 the server may start. 2 usage error, or a command that would drop the added arguments. 3 another server holds the data and has not
+been promoted; if a replica can be promoted, the output is its HOST PORT. 4 servers that may hold the data, or sentinels that know where it
+is, are not responding. 5 a server rejects the guard's requests."
 }
 
 # Lists are words with spaces between them, and replies are split into words: none of them is a pattern for files.
@@ -69,9 +69,9 @@ addresses() {
   IFS=",$blanks"
   for word in $2; do
     case $word in
-      *@* | */*) misuse "$1 takes HOST:PORT, not a URI. The password belongs in REDISCLI_AUTH." ;;
+      *@* | */*) misuse "$1 expects HOST:PORT, not a URI. Put the password in REDISCLI_AUTH." ;;
       \[*\]:*) word=${word#?} && word=${word%%\]*}${word#*\]} ;;
-      *:*:*) misuse "$1 takes an IPv6 address in brackets and with a port, such as [fd00::1]:6379; got '$word'." ;;
+      *:*:*) misuse "$1 expects an IPv6 address in brackets and with a port, such as [fd00::1]:6379; got '$word'." ;;
     esac
     is_address "$word" || misuse "$1 takes HOST:PORT, such as 10.0.0.1:6379; got '$word'."
     list="$list $word"
@@ -81,7 +81,7 @@ addresses() {
 }
 
 seconds() {
-  case $2 in '' | *[!0-9]* | ???????*) misuse "$1 takes whole seconds, such as 30; got '$2'." ;; esac
+  case $2 in '' | *[!0-9]* | ???????*) misuse "$1 expects whole seconds, such as 30; got '$2'." ;; esac
 }
 
 # bounded FUNCTION ARGUMENT...: its output, and the status 124 if its time is up. redis-cli waits for a frozen server for ever.
@@ -117,7 +117,7 @@ client() {
 # ask ADDRESS COMMAND...: sets reply. Its status tells little: redis-cli may end with 0 after an error.
 ask() {
   reply=$(bounded client "$@") && return
-  [ $? != 124 ] || reply="no answer within $timeout s"
+  [ $? != 124 ] || reply="no response within $timeout s"
   return 1
 }
 
@@ -222,7 +222,7 @@ read_command() {
       runner:--command=* | text:[!-]*)
         stage=''
         [ $# -gt 0 ] || nameless=yes
-        hands_on "$word" || drops='Its text after -c has no "$@". Put "$@" at the end of the line that starts the server.'
+        hands_on "$word" || drops='The command string after -c has no "$@". Put "$@" at the end of the line that starts the server.'
         case $word in *'$@'*) case ${word##*'$@'} in *--replicaof* | *--slaveof*)
           drops='Its text after -c has --replicaof after "$@". Put "$@" last.' ;;
         esac ;; esac
@@ -262,12 +262,12 @@ start() {
       [ -n "$skip" ] || set -- "$@" "$word"
     done
     read_command "$@"
-    [ -z "$follows" ] || refuse "The sentinels name it as the primary, but $follows_in makes it a replica." \
+    [ -z "$follows" ] || refuse "The sentinels report this server as the primary, but $follows_in makes it a replica." \
       "Remove replicaof there. The guard adds it whenever another server is the primary."
   fi
   if [ -n "$drops" ]; then
     [ -z "$arguments" ] || leads_to "$follows" "$primary" ||
-      refuse "It must be a replica of $primary, but its command would drop $arguments." "$drops"
+      refuse "This server must be a replica of $primary, but its command would drop $arguments." "$drops"
     [ -n "$nodes_file" ] || say "After a failover the guard will refuse this command. $drops"
     arguments=''
   fi
@@ -372,7 +372,7 @@ look() {
   field role
   role=$value
   case $reply in
-    *_mode:sentinel*) refused="$refused$1 (it is a sentinel: name it with --sentinel) " && return ;;
+    *_mode:sentinel*) refused="$refused$1 (it is a sentinel: specify it with --sentinel) " && return ;;
     *cluster_enabled:1*) [ -n "$nodes_file" ] || { refused="$refused$1 (it is a node of a cluster: add --cluster) " && return; } ;;
   esac
   [ -n "$role" ] || { failed "$1" && return; }
@@ -507,7 +507,7 @@ choose_primary() {
 # verdict CODE TEXT [NEXT STEP [REPLICA TO PROMOTE]]
 verdict() { code=$1 text=$2 advice=${3:-} promote=${4:-}; }
 
-too_early() { verdict 3 "$1" "Give it more time. If nothing changes, see what 'lockstep doctor' says."; }
+too_early() { verdict 3 "$1" "Wait and retry. If nothing changes, run 'lockstep doctor'."; }
 
 # judge_alone ADVICE COMMAND: there is no primary to follow. Only a server that finds all others empty may start without its data.
 judge_alone() {
@@ -518,7 +518,7 @@ judge_alone() {
     case $holds in
       # A replica in a cluster calls itself a primary until it has loaded its data.
       loading) unsure="$address is loading its data." ;;
-      keys) unsure="$address is a primary with data, but the ${sentinels:+sentinels}${nodes_file:+other nodes} do not name it." ;;
+      keys) unsure="$address is a primary with data, but the ${sentinels:+sentinels}${nodes_file:+other nodes} do not report it as the primary." ;;
     esac
   done
   # shellcheck disable=SC2016  # the quotes are for whoever pastes the line
@@ -526,27 +526,27 @@ judge_alone() {
   promotion=${holder:+$1 ${cli##*/} -h ${holder%:*} -p ${holder##*:}${tls:+ --tls}$certificates $2}
   if [ "$own" = log ] && [ -n "$may_lead" ]; then
     suspect_log
-    doubt=${flaw:+${unsure:-The replica $holder holds the data, and has not taken over.} The log $data $flaw, so it may lack writes.}
-    verdict 0 "${doubt:+$doubt }This server has its data in $data, and starts $how.${refused:+ But these refuse the guard: $refused}" \
+    doubt=${flaw:+${unsure:-The replica $holder holds the data, but has not been promoted.} The log $data $flaw, so it may lack writes.}
+    verdict 0 "${doubt:+$doubt }This server has its data in $data, and starts $how.${refused:+ These servers rejected requests from the guard:$refused}" \
       "${first_file:+To start from the log now, $go_first. }$promotion"
     [ -z "$doubt" ] || [ $((now - last_heard)) -ge "$failover_takes" ] ||
-      verdict 3 "$doubt The sentinels need more time for a failover." "Let --wait cover a failover, or run the guard again."
+      verdict 3 "$doubt The sentinels need more time for a failover." "Increase --wait to cover a failover, or run the guard again."
   elif [ -n "$refused" ]; then
-    verdict 5 "Cannot ask ${refused% }." "Check REDISCLI_AUTH, REDIS_SENTINEL_PASSWORD, the users and the options for TLS."
+    verdict 5 "Cannot query ${refused% }." "Check REDISCLI_AUTH, REDIS_SENTINEL_PASSWORD, the users and the TLS options."
   elif [ -n "$unsure" ]; then
     too_early "$unsure"
   elif [ -n "$own" ] && [ -z "$may_lead" ] && { [ "$own" = log ] || [ -z "$holder" ]; }; then
     why=${fresh:+$forgot}
-    [ -z "$named" ] || [ -n "$named_self" ] || why="The sentinels name $named, which does not answer as the primary.${why:+ $why}"
+    [ -z "$named" ] || [ -n "$named_self" ] || why="The sentinels report $named as the primary, but it is not responding as one.${why:+ $why}"
     verdict 4 "${why:-Too few sentinels agree on the primary.} The data in $data may be older than that of another server." \
-      "Start the sentinels, and the server that they name. If that is this server, add its address with --self.
-If its data or the files of the sentinels are gone for good, $go_first on the server with the newest data only."
+      "Start the sentinels, and the server that they report as the primary. If that is this server, add its address with --self.
+If its data or the files of the sentinels are permanently lost, $go_first on the server with the newest data only."
   elif [ -n "$holder" ]; then
-    verdict 3 "The replica $holder holds the data, and has not taken over.${own:+ The snapshot $data may be older.}" "$promotion" "$holder"
+    verdict 3 "The replica $holder holds the data, but has not been promoted.${own:+ The snapshot $data may be older.}" "$promotion" "$holder"
   elif [ -n "$busy" ]; then
-    too_early "Cannot tell yet what these hold: ${busy% }."
+    too_early "Cannot determine yet whether these servers hold data: ${busy% }."
   elif [ -n "$silent" ] || [ -z "$alive$own" ]; then
-    verdict 4 "No other server answers with data.${silent:+ These may hold it: ${silent% }.}" \
+    verdict 4 "No reachable server has data.${silent:+ These unreachable servers may hold it: ${silent% }.}" \
       "Start the server that has the data. If its guard waits too, $go_first there, not here.
 If no server has data, as at the very first start, $go_first on the primary only.
 If one of these is this server, add it with --self. If they are running, check whether they need --tls."
@@ -568,7 +568,7 @@ judge_group() {
   fi
   choose_primary
   if [ -z "$chosen" ] || { [ "$voters" = 0 ] && [ -n "$unasked" ]; }; then
-    judge_alone "${sentinels:+If the sentinels cannot promote it, see what 'lockstep doctor' says. }To promote it yourself:" \
+    judge_alone "${sentinels:+If the sentinels cannot promote it, run 'lockstep doctor'. }To promote it yourself:" \
       'REPLICAOF NO ONE'
     return
   fi
@@ -580,13 +580,13 @@ judge_group() {
   elif [ -n "$unsure" ]; then
     too_early "$unsure"
   elif [ -n "$holder" ]; then
-    verdict 3 "The replica $holder holds data that the primary $primary has not taken over." \
-      "Promote that replica, or make it follow $primary if its data may go." "$holder"
+    verdict 3 "The replica $holder holds data that the primary $primary does not have." \
+      "Promote that replica, or make it follow $primary if its data can be discarded." "$holder"
   elif [ -n "$own" ] && { [ "$primary_holds" = nothing ] || { among "$primary" "$restarted" && among "$primary" "$blank"; }; }; then
     verdict 3 "The primary $primary is empty or has started empty, and this server has data in $data, which it would lose as a replica." \
-      "Stop that primary, and start this server first. Or move the files away, if the data may go."
+      "Stop that primary, and start this server first. Or move the files away, if the data can be discarded."
   elif [ -z "$certain" ] && among "$primary" "$restarted" && { [ -n "$sentinels" ] || ! leads_to "$follows" "$primary"; }; then
-    why="The primary $primary has started after the last write to $data, so its data may be older.${fresh:+ $forgot}"
+    why="The primary $primary started after the last write to $data, so its data may be older.${fresh:+ $forgot}"
     if [ -z "$sentinels$has_command" ]; then
       verdict 0 "$why This server starts as configured."
     else
@@ -691,10 +691,10 @@ while [ $# -gt 0 ]; do
     --trust-log) trust=yes && continue ;;
     --sentinel-files) kept=yes && continue ;;
     --tls) tls=yes && continue ;;
-    -a* | --pass*) misuse "A password on a command line is visible to all. Put it in REDISCLI_AUTH." ;;
+    -a* | --pass*) misuse "A password on the command line is visible to other users. Put it in REDISCLI_AUTH." ;;
     --*=*) value=${option#*=} option=${option%%=*} ;;
     --*) value=${1:-} && { [ $# = 0 ] || shift; } ;;
-    *) misuse "Found a word that belongs to no option. The server's command goes after --." ;;
+    *) misuse "Unexpected argument. The server's command goes after --." ;;
   esac
   case $option in
     --self) addresses "$option" "$value" && selves=$selves$list ;;
@@ -712,32 +712,32 @@ while [ $# -gt 0 ]; do
     --cacert) cacert=$value ;;
     --cert) cert=$value ;;
     --key) key=$value ;;
-    *) misuse "There is no option $option." ;;
+    *) misuse "Unknown option $option." ;;
   esac
   case $value in '' | --*) misuse "$option needs a value." ;; esac
 done
 
-[ -n "$selves" ] || misuse "Name this server with --self HOST:PORT."
-[ -n "$peers$sentinels$nodes_file" ] || misuse "Name the other servers with --peer, --sentinel or --cluster."
+[ -n "$selves" ] || misuse "Specify this server's address with --self HOST:PORT."
+[ -n "$peers$sentinels$nodes_file" ] || misuse "Specify the other servers with --peer, --sentinel or --cluster."
 [ -z "$sentinels" ] || [ -z "$nodes_file" ] || misuse "A cluster has no sentinels. Leave out --sentinel or --cluster."
-[ "${sentinels:+both}" = "${name:+both}" ] || misuse "--sentinel and --name go together. Add the missing one."
+[ "${sentinels:+both}" = "${name:+both}" ] || misuse "--sentinel and --name must be used together. Add the missing one."
 [ "$timeout" -gt 0 ] || misuse "--timeout must be 1 second or more."
-[ -n "$tls" ] || [ -z "$cacert$cert$key" ] || misuse "The options for certificates need --tls."
+[ -n "$tls" ] || [ -z "$cacert$cert$key" ] || misuse "The certificate options require --tls."
 [ -z "$user" ] || [ -n "${REDISCLI_AUTH:-}" ] || misuse "--user needs its password in REDISCLI_AUTH."
 [ -z "$sentinel_user" ] || [ -n "${REDIS_SENTINEL_PASSWORD:-}" ] ||
   misuse "--sentinel-user needs its password in REDIS_SENTINEL_PASSWORD."
-[ -z "$first_file" ] || [ ! -s "$first_file" ] || misuse "$first_file is not empty. --first-file names a file that the guard may remove."
-[ -z "$first_file" ] || rm -f -- "$first_file" || misuse "Cannot remove $first_file, which must count for one start only."
+[ -z "$first_file" ] || [ ! -s "$first_file" ] || misuse "$first_file is not empty. --first-file must be a file that the guard may remove."
+[ -z "$first_file" ] || rm -f -- "$first_file" || misuse "Cannot remove $first_file, which must apply to one start only."
 [ -n "$cli" ] || cli=$(command -v redis-cli || command -v valkey-cli) ||
-  misuse "Found no redis-cli or valkey-cli on the PATH. Install one, or name it with --cli."
+  misuse "Cannot find redis-cli or valkey-cli on the PATH. Install one, or specify it with --cli."
 # A client that does not run would look like servers that do not answer.
-"$cli" --version > /dev/null 2>&1 || misuse "Cannot run $cli. Name a redis-cli or valkey-cli with --cli."
-command -v sleep > /dev/null || misuse "Found no sleep on the PATH."
+"$cli" --version > /dev/null 2>&1 || misuse "Cannot run $cli. Specify a redis-cli or valkey-cli with --cli."
+command -v sleep > /dev/null || misuse "Cannot find the sleep command on the PATH."
 
 my_id='' stored=''
 if [ -n "$nodes_file" ] && [ -e "$nodes_file" ]; then
   { [ -f "$nodes_file" ] && [ -r "$nodes_file" ]; } ||
-    misuse "Cannot read the file $nodes_file. --cluster takes the node's nodes.conf."
+    misuse "Cannot read the file $nodes_file. --cluster expects the node's nodes.conf."
   while IFS= read -r line || [ -n "$line" ]; do stored=$stored$line$nl; done < "$nodes_file"
   each_node note_known "$stored"
 fi
@@ -756,15 +756,15 @@ clock=$!
 for self in $selves; do
   ask "$self" INFO
   case $reply in
-    *run_id:* | *NOAUTH*) misuse "A server already answers at $self. --self names the server that is about to start." ;;
+    *run_id:* | *NOAUTH*) misuse "A server is already running at $self. --self must be the address of the server that is about to start." ;;
   esac
   resolve "${self%:*}"
   for ip in $ips; do selves="$selves $ip:${self##*:}"; done
 done
 
 said='' blank='' now=0 failover_takes=0
-forgot='The sentinels do not know this group as it was, and may have lost their files.'
-go_first=${first_file:+make the file $first_file} && go_first=${go_first:-add --first}
+forgot='The sentinels do not know the previous state of this replication group, and may have lost their files.'
+go_first=${first_file:+create the file $first_file} && go_first=${go_first:-add --first}
 while :; do
   looked='' alive='' answered='' primaries='' replicas='' holder='' unsure='' silent='' busy='' refused='' arguments=''
   restarted='' named_self='' how='as configured' may_lead=yes doubt='' unvouched=''
@@ -772,7 +772,7 @@ while :; do
   case $code$doubt in 0 | 5) break ;; esac
   case $code in 0 | 4) if [ -e "$first_file" ]; then first=yes && break; fi ;; esac
   { [ "$patience" -gt 0 ] && kill -0 "$clock" 2> /dev/null; } || break
-  [ "${doubt:-$text}" = "$said" ] || say "${doubt:-$text} Waiting, for $patience s in all.${advice:+ $advice}"
+  [ "${doubt:-$text}" = "$said" ] || say "${doubt:-$text} Waiting up to $patience s in total.${advice:+ $advice}"
   said=${doubt:-$text}
   sleep 1
 done
@@ -789,7 +789,7 @@ if [ "$code" != 0 ]; then
   [ -z "$promote" ] || printf '%s %s\n' "${promote%:*}" "${promote##*:}"
   exit "$code"
 fi
-[ -z "$unvouched" ] || [ -z "$own" ] || say "$forgot They may name a server with older data: see --sentinel-files."
+[ -z "$unvouched" ] || [ -z "$own" ] || say "$forgot They may report a primary with older data: see --sentinel-files."
 [ $# = 0 ] || start "$@"
 say "$text"
 [ -z "$arguments" ] || printf '%s\n' "$arguments"

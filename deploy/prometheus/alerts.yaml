@@ -10,13 +10,13 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.name }}: {{ $labels.code }} at {{ $labels.where }}. The page of watch has the fix.'
+          summary: '{{ $labels.name }}: {{ $labels.code }} at {{ $labels.where }}. See the Lockstep watch dashboard for the fix.'
       - alert: LockstepWarning
         expr: lockstep_finding{severity="warn"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.name }}: {{ $labels.code }} at {{ $labels.where }}. The page of watch has the fix.'
+          summary: '{{ $labels.name }}: {{ $labels.code }} at {{ $labels.where }}. See the Lockstep watch dashboard for the fix.'
       # Watch and every application count the same failover. The count of the applications matters only if watch has none.
       - alert: LockstepFailover
         expr: |
@@ -25,7 +25,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: '{{ or $labels.name $labels.job }}: a primary has changed. If nobody planned that, find out why.'
+          summary: '{{ or $labels.name $labels.job }}: a primary has changed. Investigate if this failover was not planned.'
       # An alarm counts as failed once. The second part holds for as long as watch keeps trying.
       - alert: LockstepAlarmsFail
         expr: |
@@ -33,7 +33,7 @@ groups:
           or max without (receiver) (min_over_time(lockstep_alarms_waiting[5m]) > 0 and lockstep_alarms_waiting offset 5m)
         labels: {severity: warning}
         annotations:
-          summary: 'The watch at {{ $labels.instance }} could not deliver an alarm. Its log says why.'
+          summary: 'Lockstep watch at {{ $labels.instance }} could not deliver an alarm. Check its log.'
       # The second part picks the targets that were a watch or a sync within the last day.
       - alert: LockstepDown
         expr: |
@@ -42,7 +42,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: 'The watch or sync at {{ $labels.instance }} does not answer. Read its log, and start it again.'
+          summary: 'Lockstep watch or sync at {{ $labels.instance }} is not responding. Check its log and restart it.'
       # Prometheus drops the target of a pod that is gone, so up is not 0 but absent. A new pod is another instance: a watch counts as
       # replaced if a target has one of its names, and a sync if its job has one. The alert ends after a day; silence a planned end.
       - alert: LockstepGone
@@ -58,7 +58,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'A watch or sync of the job {{ $labels.job }} is gone, and none has taken its place. Find out why it does not start.'
+          summary: 'A Lockstep watch or sync process of job {{ $labels.job }} has disappeared and was not replaced. Check why it does not start.'
 
   # Watch repeats some metrics of a copy, but not lockstep_sync_hindered and lockstep_verify_age_seconds. So these rules leave its
   # copies to the findings. They also report only the cause: a hindered copy is not reported as behind, too.
@@ -69,7 +69,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'The copy at {{ $labels.instance }} makes no progress. Its log says why.'
+          summary: 'Lockstep sync at {{ $labels.instance }} is making no progress. Check its log.'
       - alert: LockstepCopyBehind
         expr: |
           min_over_time(lockstep_sync_hindered[2m]) == 0 and
@@ -77,7 +77,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'The copy at {{ $labels.instance }} is more than 10 s behind, or has not caught up yet.'
+          summary: 'Lockstep sync at {{ $labels.instance }} is lagging by more than 10 s, or has not caught up yet.'
       # LockstepGone is content with one member. This needs a job for each copy. A member that is down is left to LockstepDown.
       - alert: LockstepMemberMissing
         expr: |
@@ -87,18 +87,18 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'The copy of the job {{ $labels.job }} lacks {{ $value }} of its members. Find out why they do not start.'
+          summary: 'Lockstep sync job {{ $labels.job }} is missing {{ $value }} of its processes (members). Check why they do not start.'
       - alert: LockstepCopyDiffers
         expr: lockstep_verify_different > 0 and lockstep_verify_age_seconds
         labels: {severity: critical}
         annotations:
-          summary: 'Keys of the copy at {{ $labels.instance }} differ from the source. lockstep verify names them.'
+          summary: 'Lockstep sync at {{ $labels.instance }} found keys that differ between source and target. Run lockstep verify to list them.'
       # Two days. Raise that if --verify-every is longer than a day.
       - alert: LockstepCopyUnverified
         expr: lockstep_verify_age_seconds > 2 * 86400
         labels: {severity: warning}
         annotations:
-          summary: 'No comparison of the copy at {{ $labels.instance }} has ended for two days. Its log says why.'
+          summary: 'Lockstep sync at {{ $labels.instance }} has not completed a comparison of source and target for two days. Check its log.'
 
   - name: lockstep-proxy
     rules:
@@ -107,13 +107,13 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }}: the proxy reaches no primary. Its log says why.'
+          summary: '{{ $labels.instance }}: the proxy cannot reach a primary. Check its log.'
       - alert: LockstepProxyAtRisk
         expr: lockstep_proxy_risk == 1
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }}: the proxy may fail at the next failover ({{ $labels.cause }}). Its log says why.'
+          summary: '{{ $labels.instance }}: the proxy may fail at the next failover ({{ $labels.cause }}). Check its log.'
 
   # One alert for each job, however many instances the application has.
   - name: lockstep-client
@@ -143,7 +143,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.job }}: replicas answer no reads any more. They may be down or behind.'
+          summary: '{{ $labels.job }}: replicas no longer serve reads. They may be down or lagging.'
       - alert: LockstepCacheUnfilled
         expr: |
           sum by (job, cache) (rate(lockstep_readthrough_unfilled_total[2m]))
@@ -152,7 +152,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.job }}: the cache {{ $labels.cache }} keeps less than half of what it loads.'
+          summary: '{{ $labels.job }}: the cache {{ $labels.cache }} stores less than half of the values it loads.'
       - alert: LockstepCacheUnfollowed
         expr: |
           min by (job, cache) (lockstep_readthrough_follow_proof_age_seconds)
@@ -160,4 +160,4 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.job }}: no follower keeps up for the cache {{ $labels.cache }}, so its values expire after the bound.'
+          summary: '{{ $labels.job }}: no change log follower is keeping up for the cache {{ $labels.cache }}, so its values expire after the staleness bound.'

@@ -181,8 +181,9 @@ final class ClientRuntime {
         NodeAddress primary = watcher.isolatedPrimary();
         return primary == null
                 ? null
-                : "primary " + primary + " may have been replaced: neither a majority of the sentinels nor all of its"
-                        + " replicas have confirmed it for down-after-milliseconds";
+                : "primary " + primary
+                        + " may have been replaced: neither a majority of the sentinels nor all of its replicas have"
+                        + " confirmed it within down-after-milliseconds";
     }
 
     private synchronized void logIsolation() {
@@ -194,9 +195,10 @@ final class ClientRuntime {
                     deployment.primaryName(),
                     isolation,
                     deployment.holdWhenIsolated()
-                            ? "Calls are held meanwhile"
-                            : "Meanwhile reads may be stale, and writes may get lost. To hold calls instead, set"
-                                    + " lockstep.hold-when-isolated=true with Spring Boot, or else holdWhenIsolated=yes in the URI");
+                            ? "Calls are held until the primary is confirmed"
+                            : "Until the primary is confirmed, reads may be stale and writes may be lost. To hold calls"
+                                    + " instead, set lockstep.hold-when-isolated=true with Spring Boot, or holdWhenIsolated=yes in"
+                                    + " the URI");
         } else if (isolation == null && isolationLogged) {
             log.info("Shard {} has a confirmed primary again", deployment.primaryName());
         }
@@ -243,8 +245,8 @@ final class ClientRuntime {
             if (scheduler.nowNanos() - startNanos > CLOSE_WAIT_NANOS
                     || Thread.currentThread().isInterrupted()) {
                 log.warn(
-                        "Lockstep closes although a replica lacks some of its writes. If a failover loses them, nobody deletes"
-                                + " their keys, and old values stay until they expire");
+                        "Closing Lockstep while some writes are not yet on all replicas. If a failover loses them,"
+                                + " their keys are not deleted, and stale values remain until they expire");
                 return;
             }
             LockSupport.parkNanos(CLOSE_WAIT_NANOS / 200);

@@ -34,7 +34,8 @@ public final class Durability {
     public static Durability replicas(int n) {
         if (n < 1) {
             throw new IllegalArgumentException(
-                    "A write is to be held by " + n + " replicas; expected at least 1, or Durability.none()");
+                    "The number of replicas must be at least 1, but was " + n
+                            + ". To wait for no replica, use Durability.none()");
         }
         return new Durability(n, null);
     }
@@ -54,7 +55,7 @@ public final class Durability {
      */
     public Durability within(Duration time) {
         if (time.isNegative() || time.isZero()) {
-            throw new IllegalArgumentException("The time to confirm a write is " + time + "; expected more than zero");
+            throw new IllegalArgumentException("The durability timeout must be positive, but was " + time);
         }
         return new Durability(requirement.replicas(), time);
     }

@@ -104,7 +104,7 @@ final class EventPublisher implements Events {
             counters.rollbacks.increment();
             Rollback rollback = new Rollback(shard, session, seen, replicationId);
             log.debug(
-                    "Shard {}: history {} does not (certainly) hold {}, which {} had seen",
+                    "Shard {}: replication history {} may not contain {}, already seen by {}",
                     shard,
                     replicationId,
                     seen == null ? "the last calls" : seen.brief(),
@@ -126,8 +126,8 @@ final class EventPublisher implements Events {
         counters.writesEvictedFromJournal.add(writes);
         if (first) {
             log.warn(
-                    "Shard {}: the journal of unreplicated writes is full, so Lockstep forgets the"
-                            + " oldest. If they get lost, it can count them but not name their keys. {}",
+                    "Shard {}: the journal of unreplicated writes is full, so the oldest entries are dropped. If"
+                            + " those writes are lost, Lockstep can count them but cannot list their keys. {}",
                     shard,
                     reason.get());
         }
@@ -148,7 +148,7 @@ final class EventPublisher implements Events {
 
     @Override
     public void onReplicaChanged(ReplicaEvent replica, boolean up) {
-        log.info("Shard {}: replica {} {} be read from", replica.shard(), replica.replica(), up ? "can" : "cannot");
+        log.info("Shard {}: replica {} {} serve reads", replica.shard(), replica.replica(), up ? "can" : "cannot");
         notifyListeners(up ? listener -> listener.onReplicaUp(replica) : listener -> listener.onReplicaDown(replica));
     }
 

@@ -225,7 +225,7 @@ public final class Lockstep implements AutoCloseable {
             try {
                 watcher.awaitTopology();
             } catch (TopologyException e) {
-                throw new NoPrimaryException("No connection for messages was opened: " + e.getMessage());
+                throw new NoPrimaryException("Cannot open a Pub/Sub connection: " + e.getMessage());
             }
         }
     }
@@ -379,8 +379,8 @@ public final class Lockstep implements AutoCloseable {
          */
         public Builder keyTimeout(String prefix, Duration timeout) {
             if (timeout.isNegative() || timeout.isZero()) {
-                throw new IllegalArgumentException("The timeout of the keys " + prefix + "… is " + timeout.toMillis()
-                        + " ms; expected more than zero");
+                throw new IllegalArgumentException("The timeout for the key prefix '" + prefix
+                        + "' must be positive, but was " + timeout.toMillis() + " ms");
             }
             keyTimeouts.put(prefix, timeout);
             return this;
@@ -499,7 +499,7 @@ public final class Lockstep implements AutoCloseable {
 
         private static long atLeastOne(String name, long value) {
             if (value < 1) {
-                throw new IllegalArgumentException(name + " is " + value + "; expected at least 1");
+                throw new IllegalArgumentException(name + " must be at least 1, but was " + value);
             }
             return value;
         }

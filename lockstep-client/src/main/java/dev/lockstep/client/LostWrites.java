@@ -73,8 +73,10 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
     public String toString() {
         if (writes.isEmpty() && (confirmedToo || forgotten > 0)) {
             return "Lockstep cannot confirm that shard " + shard + " still has "
-                    + (confirmedToo ? "its earlier writes" : forgotten + " earlier writes")
-                    + ", and cannot name their keys. After a restart, it has what it had saved to disk"
+                    + (confirmedToo ? "its earlier writes" : forgotten
+                            + (forgotten == 1 ? " earlier write" : " earlier writes"))
+                    + ", and cannot list the affected keys. After a restart, the shard has only the data that was"
+                    + " saved to disk"
                     + (confirmedToo
                             ? ". After a failover, it may lack the keys of slots that had just moved to it"
                             : "");
@@ -88,14 +90,17 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
         String examples = keys.size() > 5 ? String.join(", ", keys.subList(0, 5)) + ", …" : String.join(", ", keys);
         long certainCount = writes.stream().filter(Write::certain).count();
         boolean anyUncertain = certainCount < writes.size();
-        String summary = (anyUncertain ? "Possibly " : "") + writes.size() + " writes lost in shard " + shard
+        String summary = writes.size() + (writes.size() == 1 ? " write" : " writes")
+                + (anyUncertain ? " possibly" : "") + " lost in shard "
+                + shard
                 + (writes.isEmpty() ? "" : " (" + examples + ")")
-                + (anyUncertain ? ", " + certainCount + " of them for certain" : "")
-                + (forgotten == 0 ? "" : ", and " + forgotten + " whose keys are unknown");
+                + (anyUncertain ? ", " + certainCount + " of them definitely" : "")
+                + (forgotten == 0 ? "" : ", plus " + forgotten + " with unknown keys");
         return confirmedToo
-                ? summary + "; and any that all its replicas had held may be lost too: a server came back with less,"
-                        + " slots had just moved to the shard,"
-                        + " or Lockstep cannot tell whether the new history continues the old one"
+                ? summary
+                        + "; fully replicated writes may also be lost: a server restarted with older data, slots had"
+                        + " just moved to the shard, or Lockstep cannot verify that the new replication history"
+                        + " continues the old one"
                 : summary;
     }
 }

@@ -22,7 +22,7 @@ public final class NotDurableException extends RedisException {
 
         @Override
         public String toString() {
-            String lag = bytes < 0 ? "is not known to hold it" : "lacks up to " + bytes + " bytes";
+            String lag = bytes < 0 ? "has not confirmed the write" : "lags by up to " + bytes + " bytes";
             return replica + " " + lag + (problem.isEmpty() ? "" : " (" + problem + ")");
         }
     }

@@ -27,7 +27,7 @@ public final class PartlyFailedException extends RedisException {
 
     private static String formatMessage(String command, int parts, List<Failure> failures) {
         return command + " failed in " + failures.size() + " of its " + parts
-                + " parts; the others were executed. Failed: "
+                + " parts; the remaining parts were executed. Failures: "
                 + failures.stream()
                         .limit(3)
                         .map(failure -> failure.about() + ": " + failure.why().getMessage())

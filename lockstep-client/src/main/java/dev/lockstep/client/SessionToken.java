@@ -37,7 +37,7 @@ public final class SessionToken {
         Map<String, Position> positionsByShard = new LinkedHashMap<>();
         for (int i = 1; i < parts.length; i += 3) {
             if (!isNumber(parts[i + 1], 40, 40, true) || !isNumber(parts[i + 2], 1, 18, false)) {
-                throw malformed("names a history of 40 hexadecimal digits and an offset");
+                throw malformed("contains a replication ID of 40 hexadecimal digits and an offset");
             }
             positionsByShard.put(
                     URLDecoder.decode(parts[i], StandardCharsets.UTF_8),
@@ -59,7 +59,7 @@ public final class SessionToken {
 
     private static IllegalArgumentException malformed(String expected) {
         return new IllegalArgumentException(
-                "This is not a session token; expected a text that " + expected + ", as Session.token() gives it");
+                "Invalid session token: expected a string that " + expected + ", as returned by Session.token()");
     }
 
     Map<String, Position> positionsByShard() {

@@ -132,9 +132,8 @@ public final class TrackedReads<K, V> implements AutoCloseable {
             Duration maxAge) {
         if (!view.policy().readsReplicas()) {
             throw new IllegalArgumentException(
-                    "A near cache cannot be as fresh as Consistency.primary() promises: the invalidation"
-                            + " may arrive after the reply to a write. Use session(), replica(), or"
-                            + " reading(Consistency.boundedStaleness(…))");
+                    "A near cache cannot guarantee Consistency.primary(): the invalidation may arrive after the"
+                            + " reply to a write. Use session(), replica(), or reading(Consistency.boundedStaleness(…))");
         }
         TrackedReads<K, V> reads = new TrackedReads<>(view, commandFactory, entries, lease, maxAge);
         reads.core.routes.addNearCache(reads.invalidationListener);

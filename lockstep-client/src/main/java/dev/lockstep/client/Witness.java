@@ -101,12 +101,14 @@ public final class Witness<K, V> {
         EncodedRequest request = EncodedRequest.of(command);
         if (traits.blocks(request)) {
             throw new UnsupportedOperationException(command.getType()
-                    + " may block at the server, so the history in which it ends is unknown: call it on a view");
+                    + " may block on the server, so Lockstep cannot determine the replication history in which it"
+                    + " completes. Call it on a View instead");
         }
         int slot = routes.isCluster() ? slotOf(command, request) : Call.NO_CLUSTER;
         if (slot == -1) {
             throw new RefusedException(command.getType()
-                    + " was not sent: it names no key, so any shard might execute it, each in a history of its own");
+                    + " was not sent: it has no key, so Lockstep cannot determine which shard's replication"
+                    + " history applies");
         }
         return dispatcher.newCall(command, request, traits, slot);
     }

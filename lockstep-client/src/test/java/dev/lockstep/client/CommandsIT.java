@@ -190,8 +190,7 @@ class CommandsIT {
 
         assertThatThrownBy(shared::multi)
                 .isInstanceOf(UnsupportedOperationException.class)
-                .hasMessage("MULTI is not allowed on a shared view: it needs a connection of its own: use"
-                        + " Lockstep.exclusive()");
+                .hasMessage("MULTI is not allowed on a shared view: it needs a dedicated connection: use Lockstep.exclusive()");
         assertThatThrownBy(() -> shared.watch("key")).hasMessageContaining("Lockstep.exclusive()");
         assertThatThrownBy(() -> shared.select(3)).hasMessageContaining("Lockstep.exclusive()");
         assertThatThrownBy(() -> shared.waitForReplication(1, 10)).hasMessageContaining("Lockstep.exclusive()");
@@ -213,7 +212,7 @@ class CommandsIT {
         });
         assertThat(reported.get())
                 .isInstanceOf(RefusedException.class)
-                .hasMessageContaining("GET was not sent: it blocks the thread that would bring its answer")
+                .hasMessageContaining("GET was not sent: it would block the I/O thread that delivers its reply")
                 .hasMessageContaining("thenCompose");
     }
 
@@ -344,7 +343,7 @@ class CommandsIT {
 
         assertThatThrownBy(() -> view.sync().get("foo"))
                 .isInstanceOf(NotSentException.class)
-                .hasMessage("GET was not sent: this Lockstep is closed. Open another one, or close it later");
+                .hasMessage("GET was not sent: this Lockstep instance is closed. Create a new instance, or close this one later");
         assertThatThrownBy(other::exclusive)
                 .isInstanceOf(NotSentException.class)
                 .hasMessageContaining("closed");

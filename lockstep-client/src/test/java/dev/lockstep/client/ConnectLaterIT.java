@@ -57,7 +57,7 @@ class ConnectLaterIT {
                 });
                 assertThatThrownBy(hasty::pubSub)
                         .isInstanceOf(NoPrimaryException.class)
-                        .hasMessageStartingWith("No connection for messages was opened");
+                        .hasMessageStartingWith("Cannot open a Pub/Sub connection");
                 server.restart();
                 assertThat(receivers.get(60, TimeUnit.SECONDS)).isEqualTo(1);
             }

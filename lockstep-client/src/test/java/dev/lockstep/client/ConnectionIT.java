@@ -160,7 +160,7 @@ class ConnectionIT {
         for (String script : List.of("return 1", "return {1, 'two', {3}}")) {
             assertThatThrownBy(() -> calls.eval(script, ScriptOutputType.VALUE))
                     .isInstanceOf(DecoderException.class)
-                    .hasMessageContaining("its output cannot take it");
+                    .hasMessageContaining("its CommandOutput does not support this reply type");
         }
         assertThatThrownBy(() -> calls.eval("return 'text'", ScriptOutputType.INTEGER))
                 .isInstanceOf(DecoderException.class);
@@ -267,7 +267,7 @@ class ConnectionIT {
             });
             return reported.isDone();
         });
-        assertThat(reported.get()).hasMessageContainingAll("blocks that thread", "publishOn");
+        assertThat(reported.get()).hasMessageContainingAll("is blocking the I/O thread", "publishOn");
     }
 
     @Test

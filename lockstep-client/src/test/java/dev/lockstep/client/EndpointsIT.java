@@ -99,7 +99,7 @@ class EndpointsIT {
 
         assertThatThrownBy(() -> durable.sync().set("order", "paid"))
                 .isInstanceOf(RefusedException.class)
-                .hasMessageContaining("shows no replication ID and offset");
+                .hasMessageContaining("reports no replication ID or offset");
         try (var own = durable.exclusive()) {
             own.async().multi();
             own.async().set("order", "paid");
@@ -135,7 +135,7 @@ class EndpointsIT {
 
         assertThatThrownBy(calls::dbsize)
                 .isInstanceOf(RefusedException.class)
-                .hasMessageContaining("a command that it does not support");
+                .hasMessageContaining("unsupported commands");
         assertThat(calls.set("key", "1")).isEqualTo("OK");
     }
 

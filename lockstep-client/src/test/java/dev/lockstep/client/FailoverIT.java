@@ -185,7 +185,7 @@ class FailoverIT {
                 });
                 assertThatThrownBy(() -> calls.get(calls.size() - 1).get(5, TimeUnit.SECONDS))
                         .hasCauseInstanceOf(NotSentException.class)
-                        .hasMessageContaining("10 calls are already held (heldCalls)");
+                        .hasMessageContaining("the limit of 10 waiting calls is reached (heldCalls)");
                 assertThat(probe.isDone()).isFalse();
             } finally {
                 redis.dataNodes().forEach(LocalServer::resume);
@@ -204,13 +204,13 @@ class FailoverIT {
             assertThatThrownBy(() -> hasty.sync().incr("counter"))
                     .isInstanceOf(OutcomeUnknownException.class)
                     .hasMessageContaining("INCR was sent to 127.0.0.1:" + port)
-                    .hasMessageContaining("not answered within its timeout of 300 ms")
+                    .hasMessageContaining("received no reply within its timeout of 300 ms")
                     .hasMessageContaining("may have been executed");
             // Until the silence is noticed, calls are still sent.
             await().untilAsserted(() -> assertThatThrownBy(() -> hasty.sync().incr("counter"))
                     .isInstanceOf(NoPrimaryException.class)
                     .hasMessageContaining("INCR was not sent")
-                    .hasMessageContaining("safe to call it again"));
+                    .hasMessageContaining("safe to retry"));
             assertThatThrownBy(() -> hasty.sync().get("key")).isInstanceOf(RedisException.class);
             assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(Duration.ofSeconds(10));
         } finally {
@@ -263,7 +263,7 @@ class FailoverIT {
             assertThatThrownBy(() -> cache.primary().sync().scan(cursor))
                     .isInstanceOf(NotSentException.class)
                     .hasMessageContaining("its cursor belongs to a former primary")
-                    .hasMessageContaining("Begin the iteration again");
+                    .hasMessageContaining("Restart the scan");
             await().atMost(Duration.ofSeconds(20)).until(() -> {
                 cache.primary().sync().publish("news", "after");
                 return received.contains("after");

@@ -88,7 +88,7 @@ class HiddenReplicasIT {
 
         assertThatThrownBy(() -> durable.within(BRIEFLY).sync().set("order", "paid"))
                 .isInstanceOf(NotDurableException.class)
-                .hasMessageContaining("has left its primary");
+                .hasMessageContaining("disconnected from its primary");
     }
 
     @Test

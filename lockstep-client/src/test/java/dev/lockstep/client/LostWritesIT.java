@@ -288,7 +288,7 @@ class LostWritesIT {
                     .singleElement()
                     .asString()
                     .contains("has restarted")
-                    .doesNotContain("writes lost");
+                    .doesNotContain(" lost in shard ");
         }
     }
 }

@@ -18,8 +18,8 @@ class LostWritesTest {
 
         assertThat(new LostWrites("s", "h", List.of(lost, lost), 0, false)).hasToString("2 writes lost in shard s (a)");
         assertThat(new LostWrites("s", "h", List.of(lost, doubtful), 0, true).toString())
-                .startsWith("Possibly 2 writes lost in shard s (a, b), 1 of them for certain;")
-                .contains("or Lockstep cannot tell");
+                .startsWith("2 writes possibly lost in shard s (a, b), 1 of them definitely;")
+                .contains("or Lockstep cannot verify that");
     }
 
     @ParameterizedTest

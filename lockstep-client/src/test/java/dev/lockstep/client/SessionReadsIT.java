@@ -224,7 +224,7 @@ class SessionReadsIT {
         assertThatThrownBy(() ->
                         failing.session().onRollback(OnRollback.FAIL).sync().get("other"))
                 .isInstanceOf(StaleReadException.class)
-                .hasMessageContaining("took back writes");
+                .hasMessageContaining("rolled back writes");
         assertThat(failing.session().onRollback(OnRollback.FAIL).sync().get("other"))
                 .isEqualTo("kept");
     }

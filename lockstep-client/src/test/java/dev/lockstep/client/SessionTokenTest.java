@@ -70,6 +70,6 @@ class SessionTokenTest {
     void whatIsNoTokenIsRefusedWithWhatWasExpected(String text) {
         assertThatThrownBy(() -> SessionToken.parse(text))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageStartingWith("This is not a session token; expected a text that ");
+                .hasMessageStartingWith("Invalid session token: expected a string that ");
     }
 }

@@ -65,7 +65,7 @@ class StrainedEndpointIT {
             assertThatThrownBy(hasty::exclusive).isInstanceOf(NoPrimaryException.class);
             assertThatThrownBy(() -> hasty.sync().blpop(1, "jobs"))
                     .isInstanceOf(NotSentException.class)
-                    .hasMessageContaining("no connection of its own");
+                    .hasMessageContaining("a dedicated connection to");
 
             assertThat(new InfoText(cache.primary().sync().info("stats")).number("rejected_connections", 0))
                     .isBetween(2L, 30L);

@@ -173,7 +173,7 @@ class TransactionIT {
             own.sync().set("b", "1"); // Lettuce gives null for every command of a transaction
             assertThatThrownBy(() -> own.sync().exec())
                     .isInstanceOf(RefusedException.class)
-                    .hasMessageContaining("not executed", "different slots");
+                    .hasMessageContaining("was discarded", "different slots");
             assertThatThrownBy(() -> before.toCompletableFuture().join()).hasCauseInstanceOf(RefusedException.class);
 
             own.sync().multi();

@@ -152,6 +152,6 @@ class WitnessOnClusterIT {
         assertThatThrownBy(() -> reported(
                         witness.proven(new Command<>(CommandType.DBSIZE, new IntegerOutput<>(StringCodec.UTF8), null))))
                 .hasCauseInstanceOf(RefusedException.class)
-                .hasMessageContaining("names no key");
+                .hasMessageContaining("has no key");
     }
 }

@@ -29,7 +29,7 @@ public final class NearCacheSpec {
     /** A spec for at most this many keys, at least one. Eviction considers how often and how recently a key is read. */
     public static NearCacheSpec entries(long max) {
         if (max < 1) {
-            throw new IllegalArgumentException("A near cache of " + max + " entries; expected at least 1");
+            throw new IllegalArgumentException("The near cache size must be at least 1 entry, but was " + max);
         }
         return new NearCacheSpec(max, Duration.ofMinutes(10), Duration.ofMillis(500));
     }
@@ -54,7 +54,7 @@ public final class NearCacheSpec {
     private static Duration requireInRange(String name, Duration time, Duration min, Duration max) {
         if (time.compareTo(min) < 0 || time.compareTo(max) > 0) {
             throw new IllegalArgumentException(
-                    name + " is " + time + "; expected from " + min + " to " + max + ", both included");
+                    name + " must be between " + min + " and " + max + ", but was " + time);
         }
         return time;
     }

@@ -508,7 +508,7 @@ class NearCacheIT {
     void whatIsPromisedByThePrimaryAloneIsNotKept() {
         assertThatThrownBy(() -> NearCache.over(cache.primary(), NearCacheSpec.entries(10)))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContaining("cannot be as fresh as Consistency.primary() promises");
+                .hasMessageContaining("cannot guarantee Consistency.primary()");
     }
 
     @Test

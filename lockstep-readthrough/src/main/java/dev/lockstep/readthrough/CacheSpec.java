@@ -238,7 +238,8 @@ public final class CacheSpec<V> {
     public CacheSpec<V> follow(String rules, Duration bound) {
         if (bound.compareTo(MIN_BOUND) < 0 || bound.compareTo(MAX_BOUND) > 0) {
             throw new IllegalArgumentException(
-                    "The bound of a followed cache is " + bound.toMillis() + " ms; expected from 1 s to 1 h");
+                    "The staleness bound of a followed cache must be between 1 s and 1 h, but was " + bound.toMillis()
+                            + " ms");
         }
         return new CacheSpec<>(
                 codec,
@@ -257,7 +258,7 @@ public final class CacheSpec<V> {
     private static Duration requireInRange(String setting, Duration time, Duration min) {
         if (time.compareTo(min) < 0 || time.compareTo(MAX_DURATION) > 0) {
             throw new IllegalArgumentException(
-                    setting + " is " + time + "; expected from " + min + " to " + MAX_DURATION + ", both included");
+                    setting + " must be between " + min + " and " + MAX_DURATION + ", but was " + time);
         }
         return time;
     }
@@ -266,15 +267,16 @@ public final class CacheSpec<V> {
     void validate() {
         if (followSpec != null && agreement != Agreement.NEVER_OLDER) {
             throw new IllegalArgumentException(
-                    "A cache that follows " + followSpec.describeRules() + " is " + agreement.id()
-                            + ". Expected never-older, since only that notices a deletion which a failover has lost");
+                    "A cache that follows " + followSpec.describeRules() + " must be never-older, but is "
+                            + agreement.id() + ". Only never-older detects a deletion that was lost in a failover");
         }
         if (times.refreshAhead.compareTo(times.expiry.multipliedBy(9).dividedBy(10)) >= 0) {
-            throw new IllegalArgumentException("refreshAhead is " + times.refreshAhead + ", and expiry " + times.expiry
-                    + ": values would be loaded again and again. Expected less than nine tenths of the expiry");
+            throw new IllegalArgumentException("refreshAhead (" + times.refreshAhead
+                    + ") must be less than 90% of the expiry (" + times.expiry
+                    + "); otherwise values would be reloaded constantly");
         }
         if (near != null && agreement == Agreement.NEVER_OLDER && near.lease().compareTo(NearLease.MAX_DURATION) > 0) {
-            throw new IllegalArgumentException("The lease of the near cache is " + near.lease()
+            throw new IllegalArgumentException("The near cache lease is " + near.lease()
                     + ", and every transaction that changes the cache would wait that long. Expected at most "
                     + NearLease.MAX_DURATION + ", or a cache that is " + Agreement.SOON_EQUAL.id());
         }

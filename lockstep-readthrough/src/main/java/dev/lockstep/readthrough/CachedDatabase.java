@@ -112,9 +112,8 @@ public final class CachedDatabase implements AutoCloseable {
         for (Class<?> type = source.getClass(); type != null; type = type.getSuperclass()) {
             if (type.getName().equals(TRANSACTION_AWARE_PROXY_CLASS)) {
                 throw new IllegalArgumentException(
-                        "This DataSource gives the connection of the current transaction, whose"
-                                + " changes nobody else may see. Expected one that gives a connection of its own: the one that the"
-                                + " TransactionAwareDataSourceProxy wraps");
+                        "This DataSource returns the current transaction's connection, whose uncommitted changes"
+                                + " must not be cached. Pass the target DataSource that the TransactionAwareDataSourceProxy wraps");
             }
         }
         return source;
@@ -184,7 +183,7 @@ public final class CachedDatabase implements AutoCloseable {
         if (reason != null) {
             throw new DatabaseException("A never-older cache cannot use this Redis. "
                     + Promise.describe(Map.of(Promise.DATABASE_CACHE, reason))
-                    + " Make the cache soon-equal, or use an endpoint that shows its replication.");
+                    + " Make the cache soon-equal, or use an endpoint that reports its replication state.");
         }
         redisAccepted = true;
     }
@@ -205,7 +204,7 @@ public final class CachedDatabase implements AutoCloseable {
     private <K, V> ReadThrough<K, V> createCache(
             String name, String namespace, @Nullable Loader<K, V> loader, CacheSpec<V> spec) throws SQLException {
         if (name.isBlank()) {
-            throw new IllegalArgumentException("A cache needs a name; got \"" + name + "\"");
+            throw new IllegalArgumentException("Invalid cache name \"" + name + "\": a name is required");
         }
         spec.validate();
         CacheConfig<V> config = spec.toConfig();
@@ -255,7 +254,7 @@ public final class CachedDatabase implements AutoCloseable {
     public <K, V> ReadThrough<K, V> cacheIn(String namespace, String name, CacheSpec<V> spec) throws SQLException {
         if (spec.toConfig().refreshAheadMillis() > 0) {
             throw new IllegalArgumentException(
-                    "The cache " + name + " has refreshAhead, but no loader. Give it one, or do without refreshAhead");
+                    "The cache " + name + " has refreshAhead, but no loader. Add a loader, or remove refreshAhead");
         }
         return createCache(name, namespace, null, spec);
     }

@@ -129,9 +129,8 @@ public final class Changes {
                 continue;
             }
             if (!invalidators.isEmpty() && !invalidator.hasSameDatabase(invalidators.get(0))) {
-                throw new IllegalArgumentException("These caches are not all of one CachedDatabase: " + cacheNames()
-                        + ". Expected those of the database whose transaction this is. Report the other"
-                        + " caches in a transaction of their own database");
+                throw new IllegalArgumentException("These caches do not all belong to this transaction's CachedDatabase: "
+                        + cacheNames() + ". Report changes to each cache in a transaction of its own database");
             }
             invalidators.add(invalidator);
             entry.getValue()
@@ -157,7 +156,8 @@ public final class Changes {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new SQLTransientException(
-                    "Interrupted before the cache " + cacheNames() + " was ready for the commit. Roll back", e);
+                    "Interrupted before the cache " + cacheNames()
+                            + " was ready for the commit. Roll back the transaction", e);
         }
     }
 

@@ -46,11 +46,11 @@ public record FollowStatus(
     @Override
     public String toString() {
         return (isProven
-                        ? "proven " + proofAge.toMillis() + " ms ago"
-                        : "no proof for " + proofAge.toSeconds() + " s, so values expire")
+                        ? "confirmed in sync " + proofAge.toMillis() + " ms ago"
+                        : "no confirmation from a follower for" + proofAge.toSeconds() + " s, so values expire")
                 + ", bound " + bound.toMillis() + " ms, "
-                + (isFollower ? "this process follows" : "this process does not follow")
-                + (lastEmptying == null ? "" : "; last emptied by " + lastEmptying)
-                + (trouble == null ? "" : "; trouble: " + trouble);
+                + (isFollower ? "this process reads the change log" : "this process does not read the change log")
+                + (lastEmptying == null ? "" : "; last cleared by " + lastEmptying)
+                + (trouble == null ? "" : "; problem: " + trouble);
     }
 }

@@ -14,7 +14,7 @@ public record Namespace(String name, String variant, List<String> parents) {
 
     public Namespace {
         if (name.isBlank()) {
-            throw new IllegalArgumentException("A namespace needs a name; got \"" + name + "\"");
+            throw new IllegalArgumentException("Invalid namespace name \"" + name + "\": a name is required");
         }
         parents = List.copyOf(parents);
     }

@@ -162,8 +162,9 @@ public final class ReadThrough<K, V> {
     public ReadThrough<K, V> in(Namespace namespace) {
         if (namespacePolicy == null) {
             throw new IllegalStateException(
-                    "The cache " + keyspace + " has a loader, which cannot tell namespaces apart."
-                            + " Create it without one, and use lookUp(key)");
+                    "The cache " + keyspace
+                            + " has a loader, which does not support namespaces. Create the cache without a loader, and"
+                            + " use lookUp(key)");
         }
         Keyspace other = root.keyspace.forNamespace(namespace, namespacePolicy);
         return other == root.keyspace && keyOrigin == null && call.equals(Call.UNKNOWN)
@@ -327,7 +328,7 @@ public final class ReadThrough<K, V> {
             throws SQLException {
         if (invalidator == null) {
             throw new IllegalStateException("The cache " + keyspace + " is " + Agreement.SOON_EQUAL.id()
-                    + ", so that nothing can be done for it before a commit. Call " + alternativeMethod
+                    + ", so it cannot be invalidated before a commit. Call " + alternativeMethod
                     + " after the commit, or make the cache never-older");
         }
         Changes pending = new Changes();
@@ -356,10 +357,9 @@ public final class ReadThrough<K, V> {
     private void warnIfNeverOlder() {
         if (invalidator != null) {
             warnings.warnOnce(
-                    "changed() was called on the cache {}, which is never-older. That is right only"
-                            + " after a change that was made outside the application. A transaction must call"
-                            + " changing(connection, keys) before its commit, or old values may stay until they"
-                            + " expire",
+                    "changed() was called on the cache {}, which is never-older. This is only correct for"
+                            + " changes made outside the application. A transaction must call changing(connection, keys)"
+                            + " before its commit, or stale values may remain until they expire",
                     keyspace);
         }
     }

@@ -41,19 +41,19 @@ import java.util.function.ToLongFunction;
 public final class ReadThroughMeters implements MeterBinder {
 
     private static final Map<String, String> HELP = Map.ofEntries(
-            entry("hits", "Reads that the cache has answered"),
-            entry("stale.hits", "Hits during an outage of the database, which may be stale"),
-            entry("loads", "Keys that the database was asked for"),
+            entry("hits", "Reads served from the cache"),
+            entry("stale.hits", "Possibly stale hits during a database outage"),
+            entry("loads", "Keys loaded from the database"),
             entry("refreshes", "Keys that were reloaded before they expired"),
-            entry("unfilled", "Reads whose value was loaded and not put into Redis"),
+            entry("unfilled", "Reads whose value was loaded but not stored in Redis"),
             entry("waits", "Reads that waited for another caller to load the same value"),
             entry("changes", "Transactions whose changes were reported"),
-            entry("replica.answers", "Loads that a replica or a former primary has answered"),
-            entry("follow.proof.age.seconds", "How long ago a follower last proved that it had missed no change"),
-            entry("follow.bound.seconds", "The age of the proof at which the cache's values expire"),
-            entry("follow.follower", "1 if this process reads the database's log"),
-            entry("follow.deleted", "Keys that this process has deleted as a follower"),
-            entry("follow.emptied", "How often this process has seen the cache emptied"));
+            entry("replica.answers", "Loads served by a database replica or a former primary"),
+            entry("follow.proof.age.seconds", "Time since a change log follower last confirmed that the cache is in sync"),
+            entry("follow.bound.seconds", "Maximum time without confirmation from a follower before cached values expire"),
+            entry("follow.follower", "1 if this process reads the database change log"),
+            entry("follow.deleted", "Keys deleted by this process's change log follower"),
+            entry("follow.emptied", "Cache clears observed by this process"));
 
     private final String cache;
     private final Supplier<ReadThroughStats> stats;

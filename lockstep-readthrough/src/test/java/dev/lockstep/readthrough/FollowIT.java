@@ -79,7 +79,7 @@ class FollowIT {
             database.run("update currency set rate = 2");
             await().atMost(FollowingPod.PATIENCE).until(() -> !prices.peek("2").isFound());
             assertThat(status(prices).toString())
-                    .contains("this process follows", "last emptied by table (", "currency");
+                    .contains("this process reads the change log", "last cleared by table (", "currency");
             assertThat(meters.get("lockstep.readthrough.follow.emptied")
                             .tag("cause", "table")
                             .functionCounter()
@@ -324,7 +324,7 @@ class FollowIT {
                             "select price from " + schema + key.get(0).replace("alias", "globex")
                                     + ".product where id = " + key.get(1)),
                     TEXT.follow(schema + "*.product(*, id)", FollowingPod.LONG_BOUND));
-            assertThat(status(prices).problem()).contains("names no table");
+            assertThat(status(prices).problem()).contains("matches no table");
             for (String tenant : List.of("acme", "globex")) {
                 addTenant.accept(tenant);
                 FollowingPod.awaitNewProof(prices);

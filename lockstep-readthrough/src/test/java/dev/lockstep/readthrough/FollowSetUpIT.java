@@ -134,8 +134,8 @@ class FollowSetUpIT {
         FollowingPod.publish(database, "t");
         try (FollowingPod pod = new FollowingPod(redis.uri(), database.url)) {
             assertThat(refusal(pod, "typo(id)")).contains("The rule typo(id)", "table");
-            assertThat(refusal(pod, "t(typo)")).contains("The rule t(typo) names no column", "amount");
-            assertThat(refusal(pod, "t(amount)")).contains("t(amount) names a column that cannot", "t(*)");
+            assertThat(refusal(pod, "t(typo)")).contains("The rule t(typo) refers to the unknown column", "amount");
+            assertThat(refusal(pod, "t(amount)")).contains("t(amount) uses a column that cannot", "t(*)");
             assertThat(refusal(pod, "seen(id)")).contains("The rule seen(id)", "view");
             assertThat(refusal(pod, "\"t'; drop table t; --\"(id)")).contains("drop table t");
             database.run("select * from t");
@@ -177,7 +177,7 @@ class FollowSetUpIT {
             TestDatabase other = FollowingPod.databaseOn(server, name, TABLE);
             FollowingPod.publish(other, "t");
             pod.caches.followAs(other.url, null, null);
-            assertThat(refusal(pod, "t(id)")).contains("leads to another database");
+            assertThat(refusal(pod, "t(id)")).contains("points to a different database");
             pod.caches.followAs(database.url + "&password=" + PASSWORD, "nobody", PASSWORD);
             assertThat(refusal(pod, "t(id)"))
                     .contains("cannot connect", "followAs")
@@ -204,11 +204,11 @@ class FollowSetUpIT {
         try (FollowingPod pod = new FollowingPod(redis.uri(), database.url)) {
             ReadThrough<String, String> cache = pod.following("refusing", "t(id)", ROW);
             redis.primary().command("CONFIG", "SET", "maxmemory", "1");
-            awaitStatus(cache, now -> String.valueOf(now.problem()).contains("Redis says: OOM"));
+            awaitStatus(cache, now -> String.valueOf(now.problem()).contains("Redis returned:OOM"));
             redis.primary().command("CONFIG", "SET", "maxmemory", "0");
             redis.primary().command("ACL", "SETUSER", "default", "-del");
             database.run("update t set v = 2");
-            awaitStatus(cache, now -> String.valueOf(now.problem()).contains("Redis says: NOPERM"));
+            awaitStatus(cache, now -> String.valueOf(now.problem()).contains("Redis returned:NOPERM"));
         }
     }
 
@@ -390,7 +390,7 @@ class FollowSetUpIT {
                 try (FollowingPod pod = new FollowingPod(redis.uri(), database.url)) {
                     awaitStatus(
                             pod.cache("waits", ROW, TEXT.follow("t(id)")),
-                            now -> String.valueOf(now.problem()).contains("waits for open transactions"));
+                            now -> String.valueOf(now.problem()).contains("is waiting for open write transactions"));
                     await().atMost(FollowingPod.PATIENCE).until(slots, "1"::equals);
                 }
                 await().atMost(Duration.ofSeconds(20)).until(slots, "0"::equals); // its lock_timeout is longer

@@ -64,16 +64,16 @@ class ForgettingIT {
         some.set(7);
         assertThatThrownBy(() -> gate.read(replica))
                 .isInstanceOf(DatabaseException.class)
-                .hasMessageContainingAll("only reads", "Expected one to the server that accepts the writes");
+                .hasMessageContainingAll("is read-only", "only visible on the primary");
         assertThatThrownBy(() -> locks.findFree(replica, some))
                 .isInstanceOf(DatabaseException.class)
-                .hasMessageContaining("only reads");
+                .hasMessageContaining("is read-only");
         assertThat(check().mayKeep(replica, false)).isFalse();
         replica.setAutoCommit(false);
         assertThat(check().mayKeep(replica, true)).isFalse();
         assertThatThrownBy(() -> locks.acquire(replica, some))
                 .isInstanceOf(DatabaseException.class)
-                .hasMessageContaining("only reads");
+                .hasMessageContaining("is read-only");
     }
 
     private static Dialect migrated(String url) throws SQLException {

@@ -80,7 +80,7 @@ class NoHistoryIT {
 
     private static long warnings(Pod pod) {
         return pod.log.lines().stream()
-                .filter(line -> line.startsWith("Never-older caches keep nothing"))
+                .filter(line -> line.startsWith("Never-older caches are bypassed"))
                 .count();
     }
 

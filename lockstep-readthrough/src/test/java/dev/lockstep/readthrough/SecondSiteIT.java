@@ -107,7 +107,7 @@ class SecondSiteIT {
                 Shop shop = new Shop(database, List.of(a.uri(), b.uri()), List.of(near, near))) {
             shop.open(2, 1);
             await().atMost(Duration.ofMinutes(2))
-                    .until(() -> log.hasLineWith("Another program keeps a cache")
+                    .until(() -> log.hasLineWith("Another application caches this database")
                             && shop.writes.sum() > 50
                             && shop.stats(0).hits() + shop.stats(1).hits() > 100);
             shop.closeAndCheck();

@@ -118,7 +118,7 @@ class UpgradeIT {
                 .cache("prices", ReadThroughIT::price, Pod.NUMBERS);
 
         Pod.awaitHit(prices, 1, 10);
-        assertThat(pod.log.lines()).anyMatch(line -> line.startsWith("Emptying the table") && line.contains(user));
+        assertThat(pod.log.lines()).anyMatch(line -> line.startsWith("Truncating the table") && line.contains(user));
     }
 
     @ParameterizedTest

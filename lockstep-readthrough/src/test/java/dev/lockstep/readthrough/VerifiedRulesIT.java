@@ -68,7 +68,7 @@ class VerifiedRulesIT {
             awaitValue(second, "2", "council");
             awaitValue(parents, "2", "council");
         }
-        assertThat(parents.plans()).containsValue("by its statements, follows any change of dept");
+        assertThat(parents.plans()).containsValue("based on its SQL statements, follows any change to dept");
     }
 
     @Test
@@ -117,7 +117,7 @@ class VerifiedRulesIT {
 
         awaitValue(names, "3", "law");
         assertThat(names.peek("2").isFound()).isTrue();
-        assertThat(names.plans()).containsValue("by its statements, follows dept(id)");
+        assertThat(names.plans()).containsValue("based on its SQL statements, follows dept(id)");
     }
 
     @Test

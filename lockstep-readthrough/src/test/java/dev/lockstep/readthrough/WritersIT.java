@@ -161,7 +161,7 @@ class WritersIT {
         if (database.kind == Dialect.POSTGRESQL) {
             prices.changing(transaction, 1);
             assertThat(pod.log.lines())
-                    .anyMatch(line -> line.contains("written nothing so far evicts from the cache mistaken"));
+                    .anyMatch(line -> line.contains("the cache mistaken ran in a transaction that has not written anything"));
         }
     }
 
@@ -173,7 +173,7 @@ class WritersIT {
 
         assertThatThrownBy(() -> prices.changing(wrong, 1))
                 .isInstanceOf(DatabaseException.class)
-                .hasMessageContainingAll("another database", "Roll back");
+                .hasMessageContainingAll("a different database", "Roll back");
     }
 
     @Test

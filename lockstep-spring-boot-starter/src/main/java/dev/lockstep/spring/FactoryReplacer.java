@@ -73,9 +73,9 @@ final class FactoryReplacer
         String reason = factory.lockstep().topology().unkeptPromises().get(Promise.DURABLE_WRITES);
         if (reason != null) {
             throw StartupFailures.of("lockstep.durability.replicas is " + durability.replicas() + ", but "
-                    + factory.internals().deployment() + " would refuse each write. "
+                    + factory.internals().deployment() + " would reject every write. "
                     + Promise.describe(Map.of(Promise.DURABLE_WRITES, reason))
-                    + " Remove the property, or use an endpoint that shows its replication");
+                    + " Remove the property, or use an endpoint that reports its replication state");
         }
     }
 

@@ -59,9 +59,9 @@ abstract class FactorySettings extends LettuceConnectionFactory {
     private static void refuseChange(String setter, @Nullable Object current, @Nullable Object requested) {
         if (!Objects.equals(current, requested)) {
             throw new IllegalStateException(
-                    setter + " cannot take effect: Lockstep has already connected with the settings of this"
-                            + " factory. Set it by spring.data.redis.*, or in the @Bean method. For another server or database,"
-                            + " declare a second factory");
+                    setter + " cannot take effect: Lockstep has already connected with the settings of this factory."
+                            + " Configure it with spring.data.redis.*, or in the @Bean method. For another server or"
+                            + " database, declare a second factory");
         }
     }
 
@@ -76,8 +76,8 @@ abstract class FactorySettings extends LettuceConnectionFactory {
         }
         Optional<String> method = callingSuperclassMethod();
         if (method.equals(Optional.of("getReactiveClusterConnection"))) {
-            throw new InvalidDataAccessApiUsageException("Commands to single nodes do not go over Lockstep: use"
-                    + " getReactiveClusterConnection() of LockstepConnectionFactory.plain()");
+            throw new InvalidDataAccessApiUsageException("Commands to single nodes are not supported by Lockstep: use getReactiveClusterConnection()"
+                    + " of LockstepConnectionFactory.plain()");
         }
         return method.isEmpty();
     }

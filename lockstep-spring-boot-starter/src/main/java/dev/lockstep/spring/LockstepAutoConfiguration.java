@@ -81,7 +81,7 @@ public class LockstepAutoConfiguration {
         if (factory instanceof LockstepConnectionFactory lockstepFactory) {
             return lockstepFactory.lockstep();
         }
-        throw new IllegalStateException("There is no Lockstep: the application's RedisConnectionFactory is a "
+        throw new IllegalStateException("No Lockstep instance is available: the application's RedisConnectionFactory is a "
                 + factory.getClass().getName() + ", and only a LettuceConnectionFactory is replaced");
     }
 

@@ -420,15 +420,15 @@ public class LockstepConnectionFactory extends FactorySettings {
         private StatefulConnection<?, ?> open(Class<?> type) {
             if (type == StatefulRedisPubSubConnection.class) {
                 if (lockstep.topology().version() == 0) { // no topology yet: pubSub() would block startup
-                    throw new NoPrimaryException("No connection for messages was opened: there is no primary yet");
+                    throw new NoPrimaryException("Cannot open a Pub/Sub connection: there is no primary yet");
                 }
                 return lockstep.pubSub(codec);
             }
             if (type.isAssignableFrom(StatefulRedisConnection.class)) {
                 return blockingConnection;
             }
-            throw new UnsupportedOperationException("Lockstep has no " + type.getSimpleName()
-                    + "; getClusterConnection() and getSentinelConnection() are about single nodes");
+            throw new UnsupportedOperationException("Lockstep does not support " + type.getSimpleName()
+                    + "; to address single nodes, use getClusterConnection() or getSentinelConnection()");
         }
 
         @Override

@@ -9,22 +9,22 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 import org.springframework.util.unit.DataSize;
 
 /**
- * What {@code spring.data.redis.*} cannot say: all properties {@code lockstep.*}.
+ * The {@code lockstep.*} properties, which complement {@code spring.data.redis.*}.
  *
- * @param enabled Whether Spring Data Redis runs over Lockstep; if not, everything is as Spring Boot makes it.
- * @param timeout How long a call may take, waiting out a failover included. Takes the place of spring.data.redis.timeout, which
- *     is mostly shorter than a failover.
- * @param socketTimeout How long a server may take to answer before it is suspected and asked by other ways. It never fails a
+ * @param enabled Whether Spring Data Redis uses Lockstep. If false, Spring Boot's default configuration applies.
+ * @param timeout Maximum duration of a call, including any wait for a failover. Replaces spring.data.redis.timeout, which
+ *     is usually shorter than a failover.
+ * @param socketTimeout How long a server may take to respond before Lockstep checks its health by other means. It never fails a
  *     call. Default: 250 ms, or spring.data.redis.timeout if that is shorter.
- * @param view Which servers answer reads. Default: what spring.data.redis.lettuce.read-from says, else the primary; with
- *     lockstep.session.propagation, whichever copy has what the user has seen.
- * @param staleness Reads see every acknowledged write that is older than this, from any copy. In place of what a view promises.
- * @param onRollback What happens when a failover took back what a session had seen: it is reported, or the next read fails once.
- * @param lostWrites What becomes of acknowledged writes that a failover took back: they are reported, their keys are removed
- *     (invalidate), or nothing.
- * @param durability How many replicas must hold a write before its call returns.
+ * @param view Which servers serve reads. Default: the value of spring.data.redis.lettuce.read-from, otherwise the primary; with
+ *     lockstep.session.propagation, any server that has the data the user has already seen.
+ * @param staleness Maximum staleness: reads from any server see every acknowledged write older than this. An alternative to lockstep.view.
+ * @param onRollback Action when a failover rolls back data that a session has seen: report it, or fail the next read once.
+ * @param lostWrites Action when acknowledged writes are lost in a failover: report them, delete their keys
+ *     (invalidate), or do nothing.
+ * @param durability How many replicas must confirm a write before its call returns.
  * @param held Calls that wait for a primary.
- * @param session What a user has seen, across processes.
+ * @param session Session consistency across processes.
  */
 @ConfigurationProperties("lockstep")
 public record LockstepProperties(
@@ -49,12 +49,12 @@ public record LockstepProperties(
     private static void checkPositive(String name, @Nullable Duration value) {
         if (value != null && (value.isZero() || value.isNegative())) {
             throw new IllegalArgumentException(
-                    "lockstep." + name + " is " + value.toMillis() + " ms; expected more than zero");
+                    "lockstep." + name + " must be positive, but was " + value.toMillis() + " ms");
         }
     }
 
     /**
-     * Which servers answer reads. A replica qualifies only if it has everything that the session has written or read.
+     * Which servers serve reads. A replica qualifies only if it has everything that the session has written or read.
      *
      * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
      */
@@ -84,11 +84,11 @@ public record LockstepProperties(
     }
 
     /**
-     * How many replicas must hold a write before its call returns.
+     * How many replicas must confirm a write before its call returns.
      *
-     * @param replicas How many replicas must hold a write before its call returns: a number, or "all". With 0 it returns once the
+     * @param replicas How many replicas must confirm a write before its call returns: a number, or "all". With 0 it returns once the
      *     primary has executed it.
-     * @param timeout How long a write waits for them at most. Default: as long as its call may take.
+     * @param timeout Maximum time that a write waits for replicas. Default: the call timeout.
      */
     public record Durability(
             @DefaultValue("0") String replicas, @Nullable Duration timeout) {
@@ -126,8 +126,8 @@ public record LockstepProperties(
     /**
      * Calls that wait for a primary.
      *
-     * @param calls How many calls may wait for a primary, per shard. Further ones fail at once and are not executed.
-     * @param size How many bytes the calls that wait for a primary may have together, per shard.
+     * @param calls How many calls may wait for a primary, per shard. Additional calls fail immediately and are not executed.
+     * @param size Maximum total size of the calls waiting for a primary, per shard.
      */
     public record Held(
             @DefaultValue("65536") int calls,
@@ -136,16 +136,16 @@ public record LockstepProperties(
         public Held {
             if (calls < 1 || size.toBytes() < 1) {
                 throw new IllegalArgumentException("lockstep.held.calls is " + calls + " and lockstep.held.size is "
-                        + size + "; expected at least 1 of both");
+                        + size + "; both must be at least 1");
             }
         }
     }
 
     /**
-     * What a user has seen, across processes.
+     * Session consistency across processes.
      *
-     * @param propagation How a token of what a user has seen travels with that user's requests, so that the next one sees what the
-     *     last one wrote, whichever process answers.
+     * @param propagation How the session token is sent with a user's requests, so that each request sees the writes of the
+     *     previous one, whichever process handles it.
      */
     public record Session(@DefaultValue("none") Propagation propagation) {}
 }

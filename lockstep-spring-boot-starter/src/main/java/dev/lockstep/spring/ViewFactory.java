@@ -38,11 +38,11 @@ record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep
         boolean propagated = properties.session().propagation() != Propagation.NONE;
         if (properties.staleness() != null
                 && (reads == Reads.PRIMARY || reads == Reads.PRIMARY_PREFERRED || propagated)) {
-            throw new IllegalArgumentException("lockstep.staleness is given beside "
+            throw new IllegalArgumentException("lockstep.staleness conflicts with "
                     + (propagated
                             ? "lockstep.session.propagation"
                             : reads == Reads.PRIMARY ? "lockstep.view=primary" : "lockstep.view=primary-preferred")
-                    + ", which promises something else; leave out one of the two");
+                    + ", which gives a different guarantee; remove one of them");
         }
         if (reads == null) {
             reads = propagated
@@ -54,8 +54,9 @@ record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep
                 && properties.view() == null
                 && readFrom.equals(Optional.of(ReadFrom.UPSTREAM_PREFERRED))) {
             log.warn(
-                    "With read-from=upstream-preferred, Lockstep reads only from the primary, and reads wait for a failover. To read"
-                            + " from a replica meanwhile, set lockstep.view=primary-preferred. To keep waiting, set lockstep.view=primary");
+                    "With read-from=upstream-preferred, Lockstep reads only from the primary, and reads wait for"
+                            + " a failover. To read from a replica during a failover, set lockstep.view=primary-preferred."
+                            + " To keep waiting, set lockstep.view=primary");
         }
         return new ViewFactory(properties, reads, builder -> {
             if (preferReplicas != null && !preferReplicas.isBlank()) {

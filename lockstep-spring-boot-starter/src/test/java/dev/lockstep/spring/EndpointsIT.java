@@ -204,7 +204,7 @@ class EndpointsIT {
                                 () -> shop.health()
                                         .getDetails()
                                         .toString()
-                                        .contains("0 of 0 replicas reachable, 2 hidden and in step"));
+                                        .contains("0 of 0 replicas reachable, 2 hidden and in sync"));
                     });
         }
     }

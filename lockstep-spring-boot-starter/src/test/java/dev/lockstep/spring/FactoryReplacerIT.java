@@ -96,8 +96,8 @@ class FactoryReplacerIT {
         Applications.runner(REDIS)
                 .withPropertyValues("spring.data.redis.timeout=300ms")
                 .run(application -> assertThat(log)
-                        .contains("does not end calls")
-                        .doesNotContain("options of Lettuce", "does not use Lockstep"));
+                        .contains("does not apply to Lockstep calls")
+                        .doesNotContain("These Lettuce options", "does not use Lockstep"));
         var hasty = LettuceClientConfiguration.builder()
                 .commandTimeout(Duration.ofMillis(200))
                 .clientOptions(ClientOptions.builder()

@@ -73,9 +73,9 @@ class FactorySettingsIT {
                             blocking.set("key", "x");
                             assertThat(reactive.get("key").block()).isEqualTo("x");
                             factory.lockstep().close(); // shows that neither bypasses it
-                            assertThatThrownBy(() -> blocking.get("key")).hasMessageContaining("Lockstep is closed");
+                            assertThatThrownBy(() -> blocking.get("key")).hasMessageContaining("Lockstep instance is closed");
                             assertThatThrownBy(() -> reactive.get("key").block())
-                                    .hasMessageContaining("Lockstep is closed");
+                                    .hasMessageContaining("Lockstep instance is closed");
                             if (factory.isClusterAware()) {
                                 assertThatThrownBy(
                                                 ((ReactiveRedisConnectionFactory) factory)

@@ -74,7 +74,7 @@ class FailoverPropertiesIT {
                 .withPropertyValues("lockstep.max-waiting-threads=0")
                 .run(application -> assertThat(application)
                         .getFailure()
-                        .hasStackTraceContaining("lockstep.max-waiting-threads is 0; expected at least 1"));
+                        .hasStackTraceContaining("lockstep.max-waiting-threads must be at least 1, but was 0"));
     }
 
     @ParameterizedTest

@@ -96,7 +96,7 @@ class PropertiesTest {
                     .withPropertyValues("lockstep." + time + "=-1s")
                     .run(application -> assertThat(application)
                             .getFailure()
-                            .hasRootCauseMessage("lockstep." + time + " is -1000 ms; expected more than zero"));
+                            .hasRootCauseMessage("lockstep." + time + " must be positive, but was -1000 ms"));
         }
         for (String count : List.of("held.calls=0", "held.size=0B", "durability.replicas=-1")) {
             assertThatThrownBy(() -> properties(Map.of("lockstep." + count.split("=")[0], count.split("=")[1])))
@@ -162,7 +162,7 @@ class PropertiesTest {
                                     advice ->
                                             assertThat(advice).isEqualTo("Did you mean lockstep.durability.replicas?"),
                                     advice -> assertThat(advice).endsWith("entries, lease"),
-                                    advice -> assertThat(advice).contains("stands in brackets"));
+                                    advice -> assertThat(advice).contains("a colon in brackets"));
                 });
         withVariables(
                         "LOCKSTEP=",

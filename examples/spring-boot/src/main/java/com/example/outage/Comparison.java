@@ -52,7 +52,7 @@ public final class Comparison {
         long end = System.nanoTime() + BOUND.toNanos();
         while (!condition.getAsBoolean()) {
             if (System.nanoTime() > end) {
-                throw new TimeoutException("The servers are not in step " + BOUND + " after a failover");
+                throw new TimeoutException("The servers are not in sync " + BOUND + " after a failover");
             }
             Thread.sleep(20);
         }

@@ -13,7 +13,7 @@ public final class Outage {
     private Outage() {}
 
     public static void main(String... arguments) throws InterruptedException {
-        System.out.println("Redis, PostgreSQL and two shops are starting; this takes some seconds ...");
+        System.out.println("Starting Redis, PostgreSQL and two shops; this takes a few seconds ...");
         Stage stage = new Stage();
         Runtime.getRuntime().addShutdownHook(new Thread(stage::close));
         try {
@@ -24,9 +24,9 @@ public final class Outage {
             stage.shops().forEach(shop -> shop.diary().beginAgain());
             Page page = new Page(stage, PORT);
             System.out.println(
-                    "Open " + page.address() + " in a browser. Ctrl-C closes the shops and ends all servers.");
+                    "Open " + page.address() + " in a browser. Ctrl-C stops the shops and all servers.");
         } catch (IOException | RuntimeException e) {
-            System.err.println("The shops cannot open: " + e);
+            System.err.println("Cannot start the shops: " + e);
             System.exit(1);
         }
     }

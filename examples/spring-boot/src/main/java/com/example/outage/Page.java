@@ -79,7 +79,7 @@ final class Page implements AutoCloseable {
         String path = exchange.getRequestURI().getPath();
         String type = FILES.get(path);
         if (type == null) {
-            answer(exchange, 404, "text/plain", ("There is no " + path + " here").getBytes(UTF_8));
+            answer(exchange, 404, "text/plain", ("Not found: " + path).getBytes(UTF_8));
             return;
         }
         exchange.getResponseHeaders().set("Content-Security-Policy", "default-src 'self'; img-src data:");
@@ -121,7 +121,7 @@ final class Page implements AutoCloseable {
     /** Answers with the new price in the database of each shop. */
     private void raise(HttpExchange exchange) throws IOException {
         if (!isFromAButton(exchange)) {
-            answer(exchange, 403, "text/plain", "Only the button on the page raises the price".getBytes(UTF_8));
+            answer(exchange, 403, "text/plain", "The price can only be raised with the button on the page".getBytes(UTF_8));
             return;
         }
         Map<String, Object> prices = new LinkedHashMap<>();
@@ -131,13 +131,13 @@ final class Page implements AutoCloseable {
 
     private void kill(HttpExchange exchange) throws IOException {
         if (!isFromAButton(exchange)) {
-            answer(exchange, 403, "text/plain", "Only the button on the page kills".getBytes(UTF_8));
+            answer(exchange, 403, "text/plain", "The primary can only be killed with the button on the page".getBytes(UTF_8));
         } else if (!stage.isWhole()) {
             answer(
                     exchange,
                     409,
                     "text/plain",
-                    "The servers are not in step yet; try again in some seconds".getBytes(UTF_8));
+                    "The servers are not in sync yet; try again in a few seconds".getBytes(UTF_8));
         } else {
             stage.shops().forEach(shop -> shop.diary().beginSums());
             stage.killPrimary();

@@ -96,7 +96,7 @@ final class Stage implements AutoCloseable {
             statement.execute("create database " + name);
             return postgres.url(name);
         } catch (SQLException e) {
-            throw new IllegalStateException("PostgreSQL makes no database: " + e.getMessage(), e);
+            throw new IllegalStateException("Cannot create the PostgreSQL database: " + e.getMessage(), e);
         }
     }
 

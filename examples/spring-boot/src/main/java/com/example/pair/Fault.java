@@ -128,7 +128,7 @@ enum Fault {
             }
             sleep(Duration.ofMillis(100));
         }
-        throw new IllegalStateException("Waited " + RECOVERY_TIMEOUT.toSeconds() + " s in vain for " + what, lastError);
+        throw new IllegalStateException("Timed out after " + RECOVERY_TIMEOUT.toSeconds() + " s waiting for " + what, lastError);
     }
 
     static void sleep(Duration time) {

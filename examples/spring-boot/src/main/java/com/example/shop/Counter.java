@@ -50,7 +50,7 @@ class Counter {
     Offer change(@PathVariable String product, @RequestParam BigDecimal amount) {
         if (amount.signum() <= 0 || amount.scale() > 2 || amount.precision() > 6) {
             throw new ResponseStatusException(
-                    HttpStatus.BAD_REQUEST, "A price is between 0.01 and 9999.99; got " + amount);
+                    HttpStatus.BAD_REQUEST, "The price must be between 0.01 and 9999.99, but was " + amount);
         }
         prices.change(product, amount);
         return new Offer(product, price(product));

@@ -135,7 +135,7 @@ public final class Batched<K, V, T> implements RedisCommand<K, V, T>, Waited {
             CommandOutput<String, String, String> none = new StatusOutput<>(StringCodec.UTF8);
             AsyncCommand<String, String, String> future = new AsyncCommand<>(new Command<>(CommandType.PING, none));
             future.completeExceptionally(new UnsupportedOperationException(
-                    "The answers of a batch come together: take them from the list that batch(…) returns"));
+                    "Replies are not available inside a batch: read them from the list returned by batch(…)"));
             return future;
         }
 

@@ -259,7 +259,8 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
         @Override
         public void addListener(PushListener listener) {
             throw new UnsupportedOperationException(
-                    "Push messages belong to one socket, and Lockstep does not pass them on: use Lockstep.pubSub() for messages, and a NearCache for invalidations");
+                    "Push listeners are not supported, because push messages are tied to a single connection:"
+                            + " use Lockstep.pubSub() for Pub/Sub, and a NearCache for invalidations");
         }
 
         @Override

@@ -108,7 +108,8 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
     /** The exception for a call whose output or codec has thrown {@code cause}. */
     public static DecoderException unreadable(ProtocolKeyword command, Throwable cause) {
         String why = cause instanceof UnsupportedOperationException
-                ? "its output cannot take it. Give an output for this type of reply, such as an IntegerOutput for a number"
+                ? "its CommandOutput does not support this reply type. Use a matching output, such as"
+                        + " IntegerOutput for an integer reply"
                 : "its codec cannot decode it";
         return new DecoderException("The reply to " + command + " arrived, but " + why, cause);
     }

@@ -129,7 +129,7 @@ final class CacheExtender {
                     features.addCaveat(
                             CacheNames.property(group, pattern),
                             name,
-                            "is not covered. If it is meant, write " + CacheNames.property(group, intended));
+                            "is not matched. To include it, use " + CacheNames.property(group, intended));
                 }
             }
         }
@@ -156,8 +156,9 @@ final class CacheExtender {
             for (Method method : type.getDeclaredMethods()) {
                 if (!method.isSynthetic() && !Modifier.isStatic(method.getModifiers())) {
                     throw new IllegalStateException(
-                            "its class " + type.getName() + " has methods of its own, such as " + method.getName()
-                                    + ", which would no longer run. Expected Spring's RedisCache; move that code into a decorator or a writer");
+                            "its class " + type.getName() + " declares its own methods, such as " + method.getName()
+                                    + ", which would no longer run. Expected Spring's RedisCache; move that code into a decorator"
+                                    + " or a writer");
                 }
             }
         }
@@ -183,7 +184,7 @@ final class CacheExtender {
             features.addLimitation(
                     property,
                     cache.getName(),
-                    "it has time-to-idle, and Redis would not see the reads that this JVM answers");
+                    "it has time-to-idle, and Redis would not see the reads served from the near cache");
         } else if (nearPattern != null) {
             nearCache = features.nearCache(managerName, cacheContext.factory(), nearPattern);
         }

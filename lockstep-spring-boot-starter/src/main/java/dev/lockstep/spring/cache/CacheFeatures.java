@@ -90,7 +90,8 @@ final class CacheFeatures implements AutoCloseable {
             String type = parts.factory().getClass().getSimpleName();
             throw new IllegalStateException("its " + type + " does not use Lockstep. "
                     + (type.startsWith("Redisson")
-                            ? "It needs lockstep.replace-redisson-factory=true. If that is on already, see what the block 'Lockstep configuration' says"
+                            ? "It needs lockstep.replace-redisson-factory=true. If that is already set, see 'Lockstep"
+                                    + " configuration' in the startup log"
                             : "Give it a LettuceConnectionFactory that is a bean"));
         }
         FactoryState state = stateByFactory.computeIfAbsent(

@@ -115,7 +115,7 @@ final class CacheManagerPostProcessor
                 }
             } catch (IllegalStateException e) {
                 log.warn(
-                        "Caches stay as Spring Boot makes them, and fail while Redis is away: {}",
+                        "Caches keep Spring Boot's default behavior and fail while Redis is unavailable: {}",
                         addExtensionFailure(name, e));
                 return bean;
             }
@@ -154,7 +154,7 @@ final class CacheManagerPostProcessor
             return features().appliesToCustomManagers()
                     || WriterParts.replicaReadsOvertakeWrites(new CacheManagerAccessor(manager).writer());
         } catch (RuntimeException e) {
-            log.debug("The cache manager {} does not reveal its writer, as a mock would not", manager, e);
+            log.debug("The cache manager {} does not expose its cache writer; it may be a mock", manager, e);
             return false;
         }
     }

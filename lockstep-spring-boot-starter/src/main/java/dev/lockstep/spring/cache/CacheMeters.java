@@ -18,7 +18,7 @@ final class CacheMeters implements MeterBinder {
     @Override
     public void bindTo(MeterRegistry registry) {
         FunctionCounter.builder("lockstep.cache.bypassed", features, CacheFeatures::bypassedReads)
-                .description("Reads of caches that did without Redis, since it could not be reached")
+                .description("Cache reads that bypassed Redis because it was unreachable")
                 .register(registry);
         for (String name : features.nearNames.patterns()) {
             registerNearCounter(registry, name, "hit", NearValues::hits);
@@ -31,7 +31,7 @@ final class CacheMeters implements MeterBinder {
         FunctionCounter.builder("lockstep.near.cache.reads", features, all ->
                         (double) all.nearCaches(cache).mapToLong(value).sum())
                 .tags(Tags.of("cache", cache, "result", result))
-                .description("Reads of what is kept in this JVM")
+                .description("Reads of the in-process near cache")
                 .register(registry);
     }
 }

@@ -53,13 +53,13 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
                 caches.put(
                         pattern,
                         "near cache of " + near.entries() + " entries"
-                                + (isNearCacheUsed(pattern) ? "" : " (not read so far, and no @Cacheable names it)"));
+                                + (isNearCacheUsed(pattern) ? "" : " (not read yet, and not used by any @Cacheable)"));
             }
         });
         if ((properties.caching().allManagers() || managers.anyNeedsSynchronousWrites())
                 && properties.caching().onFailure() == LockstepCacheProperties.OnFailure.LOAD
                 && managers.inactiveReason() == null) {
-            caches.merge("*", "loads its values while Redis is down", (near, outage) -> near + ", " + outage);
+            caches.merge("*", "falls back to the loader while Redis is down", (near, outage) -> near + ", " + outage);
         }
         Map<String, Set<String>> caveats = new TreeMap<>();
         addCaveats(CacheFeatures.DATABASE_PREFIX, managers.features().databaseNames, caveats);

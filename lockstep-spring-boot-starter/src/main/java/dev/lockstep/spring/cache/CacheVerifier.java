@@ -128,7 +128,7 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
                         .addCaveat(
                                 property,
                                 name,
-                                "is behind a " + layer.getClass().getName() + ", which may return older values");
+                                "is behind a " + layer.getClass().getName() + ", which may return stale values");
             }
         }
     }
@@ -154,7 +154,8 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
         Cache redisLayer =
                 layers.stream().filter(RedisCache.class::isInstance).findFirst().orElse(layers.get(0));
         if (names.match(redisLayer.getName(), /* ignoreOptions= */ true) == null) {
-            return "its manager names it " + redisLayer.getName() + ". Use that name, or a pattern that covers it";
+            return "its cache manager calls it " + redisLayer.getName()
+                    + ". Use that name, or a pattern that covers it";
         }
 
         if (layers.stream()

@@ -312,8 +312,9 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         Object stored = preProcessCacheValue(value);
         if (stored == null) {
             throw new IllegalArgumentException(
-                    "Cache '" + getName() + "' does not allow 'null' values: leave them out by"
-                            + " @Cacheable(unless = \"#result == null\"), or allow them by spring.cache.redis.cache-null-values");
+                    "Cache '" + getName()
+                            + "' does not allow 'null' values: exclude them with @Cacheable(unless = \"#result == null\"),"
+                            + " or allow them with spring.cache.redis.cache-null-values");
         }
         return serializeCacheValue(stored);
     }

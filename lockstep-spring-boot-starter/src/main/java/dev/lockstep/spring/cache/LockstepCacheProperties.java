@@ -8,10 +8,10 @@ import org.springframework.boot.context.properties.bind.ConstructorBinding;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
- * What {@code spring.cache.*} cannot say.
+ * Cache settings beyond {@code spring.cache.*}.
  *
- * @param nearCache Caches that are also kept in this JVM, by their names or by patterns such as role:*.
- * @param caching All caches in Redis.
+ * @param nearCache Caches that are also kept in this JVM, keyed by cache name or by a pattern such as role:*.
+ * @param caching Settings for all Redis caches.
  */
 @ConfigurationProperties("lockstep")
 public record LockstepCacheProperties(
@@ -31,10 +31,10 @@ public record LockstepCacheProperties(
     }
 
     /**
-     * What is kept of a cache in this JVM.
+     * The in-process near cache of one cache.
      *
-     * @param entries How many of its entries at most.
-     * @param lease How long a change made by another process may stay unseen at most, if the network fails. From 20 ms to a minute.
+     * @param entries Maximum number of entries in the near cache.
+     * @param lease Maximum time that a change by another process may go unnoticed if the network fails. Between 20ms and 1m.
      */
     public record NearCache(
             @DefaultValue("10000") long entries,
@@ -50,15 +50,15 @@ public record LockstepCacheProperties(
     }
 
     /**
-     * All caches in Redis.
+     * Settings for all Redis caches.
      *
-     * @param enabled Whether caches in Redis have any of this; if not, they are as Spring Boot makes them.
-     * @param onFailure Whether values are loaded, or the call fails.
-     * @param timeout How long a read waits for Redis before the value is loaded. Once that has happened, further ones do not wait
-     *     until Redis is back.
-     * @param allManagers Whether this also applies to the caches of the application's own cache managers that no property names.
-     * @param deferEvictions Whether an eviction or a put, too, waits for Redis only for that time, instead of waiting out a failover.
-     *     Its entry is then deleted when Redis is back.
+     * @param enabled Whether Lockstep extends Redis caches. If false, they keep Spring Boot's default behavior.
+     * @param onFailure Whether to load the value from its source or fail the call when Redis is unreachable.
+     * @param timeout How long a read waits for Redis before the value is loaded. After a timeout, later reads bypass Redis
+     *     until it is available again.
+     * @param allManagers Whether these settings also apply to caches of custom cache managers that no property refers to.
+     * @param deferEvictions Whether evictions and puts also give up after lockstep.caching.timeout instead of waiting for a failover.
+     *     The entry is then deleted when Redis is available again.
      */
     public record Caching(
             @DefaultValue("true") boolean enabled,
@@ -81,7 +81,7 @@ public record LockstepCacheProperties(
         public Caching {
             if (timeout.isZero() || timeout.isNegative()) {
                 throw new IllegalArgumentException(
-                        "lockstep.caching.timeout is " + timeout.toMillis() + " ms; expected more than zero");
+                        "lockstep.caching.timeout must be positive, but was " + timeout.toMillis() + " ms");
             }
         }
     }

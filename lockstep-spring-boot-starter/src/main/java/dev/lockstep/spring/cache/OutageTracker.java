@@ -254,7 +254,8 @@ final class OutageTracker implements AutoCloseable {
         throwUnlessTolerated(failure);
         if (isOutOfMemory(failure) && !outOfMemoryLogged.getAndSet(true)) {
             log.warn(
-                    "Caches store nothing while Redis is full. Raise maxmemory, or set a maxmemory-policy that evicts");
+                    "Caching is paused because Redis is out of memory. Raise maxmemory, or set a"
+                            + " maxmemory-policy that evicts");
         }
         Outage outage;
         do {
@@ -277,7 +278,7 @@ final class OutageTracker implements AutoCloseable {
         outage.resetReadFailures();
         if (!outage.transition(OutageState::afterRefusal).isRefusing()) {
             log.warn(
-                    "Caches store nothing and postpone their evictions, since {} refuses writes: {}",
+                    "Caching is paused and evictions are deferred because {} rejects writes: {}",
                     describe(shard),
                     reasonOf(failure));
         }
@@ -293,7 +294,7 @@ final class OutageTracker implements AutoCloseable {
             } catch (RuntimeException e) {
                 throwUnlessTolerated(e);
                 log.warn(
-                        "The cache {} does without Redis until it can be emptied; its values are loaded. {}",
+                        "The cache {} bypasses Redis until it can be cleared; values are loaded from their source. {}",
                         scope.cache().getName(),
                         reasonOf(e));
             }
@@ -324,7 +325,7 @@ final class OutageTracker implements AutoCloseable {
         if (!outage.transition(OutageState::afterNoAnswer).wasUnreachable()) {
             outageStarts.incrementAndGet();
             log.warn(
-                    "Caches do without {} until it can be reached; their values are loaded{}. {}",
+                    "Caches bypass {} until it is reachable again; values are loaded from their source{}. {}",
                     describe(shardOf(key)),
                     factory.readsFromReplicas() ? " unless a replica has them" : "",
                     reason);
@@ -333,7 +334,7 @@ final class OutageTracker implements AutoCloseable {
     }
 
     private static String describe(String shard) {
-        return shard.equals(ALL_SHARDS) ? "Redis" : "shard " + shard + " of Redis";
+        return shard.equals(ALL_SHARDS) ? "Redis" : "Redis shard " + shard;
     }
 
     private void scheduleRepair(String shard, Outage outage) {
@@ -360,14 +361,14 @@ final class OutageTracker implements AutoCloseable {
                 return;
             }
             log.warn(
-                    "Lockstep cannot remove the entries that changed while Redis was away, so readers"
-                            + " may get old values",
+                    "Lockstep cannot remove the entries that changed while Redis was unavailable, so reads may"
+                            + " return stale values",
                     e);
             outage.end();
         }
         byShard.remove(shard, outage);
         if (outage.state().wasUnreachable()) {
-            log.info("Caches use {} again", describe(shard));
+            log.info("Caches are using {} again", describe(shard));
         }
     }
 
@@ -389,7 +390,7 @@ final class OutageTracker implements AutoCloseable {
         for (Throwable cause : Causes.of(failure)) {
             if (readTimeout != null && cause instanceof NotDurableException) {
                 if (!unconfirmedLogged.getAndSet(true)) {
-                    log.warn("Caches store values that the replicas do not confirm. {}", cause.getMessage());
+                    log.warn("Cache writes are not being confirmed by the replicas. {}", cause.getMessage());
                 }
                 return true;
             }
@@ -441,12 +442,14 @@ final class OutageTracker implements AutoCloseable {
         pendingClears.close();
         if (!byShard.isEmpty()) {
             log.warn(
-                    "The application ends during an outage of Redis. Cache entries that it could not evict stay until they expire");
+                    "The application is shutting down during a Redis outage. Cache entries that could not be"
+                            + " evicted remain until they expire");
         }
         List<String> unclearedCaches = pendingClears.cacheNames();
         if (!unclearedCaches.isEmpty()) {
             log.warn(
-                    "The application ends before it could empty the caches {}. Clear them again when Redis is back",
+                    "The application is shutting down before the caches {} could be cleared. Clear them when"
+                            + " Redis is available again",
                     unclearedCaches);
         }
     }

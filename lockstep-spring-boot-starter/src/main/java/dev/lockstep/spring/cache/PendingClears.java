@@ -51,8 +51,8 @@ final class PendingClears implements AutoCloseable {
 
     static RuntimeException capacityExceeded(CacheScope scope) {
         return new RedisConnectionFailureException(
-                "The cache " + scope.cache().getName() + " cannot remember this change, since " + MAX_SCOPES
-                        + " key prefixes already wait to be cleared. Repeat it when Redis is back");
+                "The cache " + scope.cache().getName() + " cannot defer this change: " + MAX_SCOPES
+                        + " key prefixes are already waiting to be cleared. Retry when Redis is available again");
     }
 
     synchronized void add(CacheScope scope) {
@@ -83,7 +83,7 @@ final class PendingClears implements AutoCloseable {
             requestCounts.remove(scope.cache());
             warned.remove(scope.cache());
             log.info(
-                    "Caches use Redis again for {}, which has been emptied",
+                    "Caches are using Redis again for {}, which has been cleared",
                     scope.cache().getName());
         } else {
             Map.Entry<CacheScope, Long> next = pending.entrySet().iterator().next();
@@ -168,7 +168,7 @@ final class PendingClears implements AutoCloseable {
             boolean outage = OutageTracker.isOutage(failure);
             if (!outage && !closed && factory.isRunning() && warned.add(scope.cache())) {
                 log.warn(
-                        "The cache {} cannot be emptied: {}. This process loads its values and tries again until the cause is gone",
+                        "Cannot clear the cache {}: {}. This process bypasses the cache and keeps retrying",
                         scope.cache().getName(),
                         NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
             }

@@ -149,7 +149,7 @@ final class SharedLoads {
         } catch (InterruptedException e) {
             ticket.thenAccept(late -> late.complete(null));
             Thread.currentThread().interrupt();
-            throw new IllegalStateException("Interrupted while another one loaded the value", e);
+            throw new IllegalStateException("Interrupted while waiting for another caller to load the value", e);
         } catch (ExecutionException e) {
             throw new IllegalStateException(e.getCause());
         }

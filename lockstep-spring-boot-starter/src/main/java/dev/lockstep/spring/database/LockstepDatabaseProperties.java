@@ -10,11 +10,11 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 import org.springframework.util.unit.DataSize;
 
 /**
- * Caches beside a database.
+ * Caches backed by a database.
  *
- * @param cache Settings of single caches, by their names or by patterns such as role:*.
- * @param database What all caches beside a database have in common.
- * @param follow How caches follow the database's log.
+ * @param cache Per-cache settings, keyed by cache name or by a pattern such as role:*.
+ * @param database Settings shared by all database caches.
+ * @param follow How caches follow the database change log.
  */
 @ConfigurationProperties("lockstep")
 public record LockstepDatabaseProperties(
@@ -78,16 +78,16 @@ public record LockstepDatabaseProperties(
     /**
      * A cache.
      *
-     * @param database How far it agrees with the database that its values come from. If not set, it knows of none.
-     * @param dataSource Name of the DataSource bean that its values come from. If not set, the only or the primary one.
-     * @param rollout Whether processes may still run in which the cache is on "prepare", or is Spring's own. True by default with follow=auto.
-     * @param replicas Whether a never-older cache returns a replica's answer if no primary can be had, instead of throwing.
-     * @param follow Evicts by the database's log: auto for whatever each method reads, or rules such as product(id). Implies never-older.
-     * @param keyLayout Where its values are in Redis: shared by default, and separate with follow=auto. Change it only while all processes evict both layouts.
-     * @param layoutRollout Whether it evicts both key layouts, as it also does on "prepare" and with rollout=true.
+     * @param database Consistency level of the cache relative to its database. If not set, it is not a database cache.
+     * @param dataSource Name of the DataSource bean that values are loaded from. Defaults to the only or primary DataSource.
+     * @param rollout Whether some processes may still run this cache in "prepare" mode or as a plain Spring cache. True by default with follow=auto.
+     * @param replicas Whether a never-older cache returns a value read from a replica if no primary is available, instead of throwing.
+     * @param follow Evicts entries based on the database change log: auto for whatever each method reads, or rules such as product(id). Implies never-older.
+     * @param keyLayout Layout of the cache's keys in Redis: shared by default, and separate with follow=auto. Change it only while all processes evict both layouts.
+     * @param layoutRollout Whether evictions cover both key layouts, as they also do in "prepare" mode and with rollout=true.
      * @param fillOnPut Whether Cache.put stores a value that its thread has loaded after a miss of Cache.get, instead of evicting.
-     * @param strict Whether a value is cached only if Lockstep saw its load, in the DataSource's default schema.
-     * @param staleIfError For how long a never-older cache returns cached values while its database cannot be reached. If not set, not at all.
+     * @param strict Whether a value is cached only if Lockstep observed the queries that loaded it, in the DataSource's default schema.
+     * @param staleIfError How long a never-older cache returns cached values while its database cannot be reached. Disabled if not set.
      */
     public record Named(
             @Nullable Level database,
@@ -177,19 +177,19 @@ public record LockstepDatabaseProperties(
     }
 
     /**
-     * What all caches beside a database have in common.
+     * Settings shared by all database caches.
      *
-     * @param createTables Whether the tables that never-older needs are created when the application starts, if they are missing.
+     * @param createTables Whether to create missing tables required by never-older caches at startup.
      */
     public record Common(@DefaultValue("false") boolean createTables) {}
 
     /**
-     * How caches follow the database's log.
+     * How caches follow the database change log.
      *
-     * @param bound For how long after a commit a followed cache may return an older value. From a second to an hour.
-     * @param url JDBC address that leads straight to the primary, without a pooler. If not set, that of the DataSource.
-     * @param username User that may read the log. If not set, that of the DataSource.
-     * @param password Password of that user.
+     * @param bound Maximum time after a commit during which a followed cache may return a stale value. Between 1s and 1h.
+     * @param url JDBC URL that connects directly to the primary, without a pooler. Defaults to the DataSource's URL.
+     * @param username User with permission to read the change log. Defaults to the DataSource's user.
+     * @param password Password of the user that reads the change log.
      * @param maxSlotWalSize How much WAL a follower's replication slot may retain on PostgreSQL before it is dropped. At least 16MB.
      * @param tables The tables on which caches with follow=auto may depend, such as product or sys_*. If not set, those of the publication lockstep on PostgreSQL, and of the default schema on MySQL.
      */

@@ -54,7 +54,8 @@ public final class ForeignVariableBindHandler extends AbstractBindHandler {
             if (REST_OF_NAME.matcher(value.toString()).matches()) {
                 // Without the cause, since Spring Boot would report only that.
                 throw new IllegalArgumentException(
-                        "The name of this property ends at a colon. In a properties file, put the cache's name in brackets and write \\: there, as in [role\\:*]");
+                        "This property name is cut off at a colon. In a properties file, put the cache's name in"
+                                + " brackets and write \\: there, as in [role\\:*]");
             }
             return super.onFailure(name, target, context, error);
         }

@@ -123,13 +123,13 @@ class CacheFaultsIT {
                                         .functionCounter()
                                         .count())
                                 .isGreaterThanOrEqualTo(1003);
-                        assertThat(output.toString().split("Caches do without", -1))
+                        assertThat(output.toString().split("Caches bypass", -1))
                                 .hasSize(2);
 
                         only.resume();
 
                         await().atMost(Duration.ofSeconds(20))
-                                .until(() -> output.toString().contains("Caches use "));
+                                .until(() -> output.toString().contains("Caches are using "));
                         for (String product : Products.PRICES.keySet()) {
                             assertThat(products.price(product)).isEqualTo("2.00");
                         }
@@ -154,7 +154,7 @@ class CacheFaultsIT {
                         assertThat(products.price("apple")).isEqualTo("2.00");
                         only.resume();
                         await().atMost(Duration.ofSeconds(20))
-                                .until(() -> output.toString().contains("Caches use "));
+                                .until(() -> output.toString().contains("Caches are using "));
                         assertThat(products.price("apple")).isEqualTo("2.00");
                     });
         }

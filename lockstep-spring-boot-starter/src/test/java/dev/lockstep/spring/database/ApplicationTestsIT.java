@@ -60,7 +60,7 @@ class ApplicationTestsIT {
             shop.getBean(JdbcTemplate.class).update("update product set price = 7");
 
             await().until(() -> prices.of(1) == 7);
-            assertThat(LockstepHealth.of(shop).details().get("cache prices")).contains("H2 has no log");
+            assertThat(LockstepHealth.of(shop).details().get("cache prices")).contains("H2 has no change log");
         }
     }
 

@@ -62,7 +62,7 @@ class AutoFollowIT {
                 "lockstep.follow.bound=10m");
         ConfigurableApplicationContext shop = Shop.start(
                 redis, database, bean, Stream.concat(common, Stream.of(more)).toArray(String[]::new));
-        await().atMost(PATIENCE).until(() -> health(shop).get("cache prices").contains("proven"));
+        await().atMost(PATIENCE).until(() -> health(shop).get("cache prices").contains("confirmed in sync"));
         return shop;
     }
 
@@ -192,7 +192,7 @@ class AutoFollowIT {
 
             await().atMost(PATIENCE).until(() -> prices.later(1).join() == 11);
             assertThat(health(shop).get("cache prices in Prices.later(int)"))
-                    .contains("at most the bound", "another thread");
+                    .contains("within the staleness bound", "another thread");
         }
     }
 
@@ -259,7 +259,7 @@ class AutoFollowIT {
 
             await().atMost(PATIENCE).until(() -> labels.priceOfNext(1) == 21);
             assertThat(health(shop).get("cache prices in Labels.priceOfNext(int)"))
-                    .contains("any change of product");
+                    .contains("any change to product");
         }
     }
 

@@ -70,7 +70,7 @@ final class AutoShop implements AutoCloseable {
 
     /** Reads until the method's value is cached. */
     void fill(String method, int id, IntFunction<?> read) {
-        await().atMost(PATIENCE).until(() -> health().get("cache auto").contains("proven"));
+        await().atMost(PATIENCE).until(() -> health().get("cache auto").contains("confirmed in sync"));
         Shop.fill(Shop.cache(context, "auto"), method + id, () -> read.apply(id));
     }
 

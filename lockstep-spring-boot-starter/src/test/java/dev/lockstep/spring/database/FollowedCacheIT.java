@@ -55,7 +55,7 @@ class FollowedCacheIT {
         try (ConfigurableApplicationContext shop = start("product(id), currency(*)", "lockstep.follow.bound=10m")) {
             Shop.Prices prices = shop.getBean(Shop.Prices.class);
             HealthIndicator indicator = shop.getBean("redisHealthIndicator", HealthIndicator.class);
-            await().atMost(PATIENCE).until(() -> indicator.health().toString().contains("proven"));
+            await().atMost(PATIENCE).until(() -> indicator.health().toString().contains("confirmed in sync"));
             Shop.fill(Shop.cache(shop, "prices"), 1, () -> prices.of(1));
             Shop.fill(Shop.cache(shop, "prices"), 2, () -> prices.of(2));
 
@@ -67,12 +67,12 @@ class FollowedCacheIT {
             assertThat(prices.of(2)).isEqualTo(21);
 
             TestDatabase.runAt(database, "insert into currency values (1)");
-            await().atMost(PATIENCE).until(() -> indicator.health().toString().contains("last emptied by table"));
+            await().atMost(PATIENCE).until(() -> indicator.health().toString().contains("last cleared by table"));
             Health health = indicator.health();
             assertThat(health.getStatus()).isEqualTo(Status.UP);
             assertThat(health.getDetails().get("cache prices"))
                     .asString()
-                    .contains("bound 600000 ms", "this process follows")
+                    .contains("bound 600000 ms", "this process reads the change log")
                     .doesNotContain("annotation");
             Released.hasMeters("follow-meters", shop);
         }
@@ -92,7 +92,7 @@ class FollowedCacheIT {
                 "lockstep.follow.bound=4s")) {
             Shop.Prices prices = shop.getBean(Shop.Prices.class);
             HealthIndicator indicator = shop.getBean("redisHealthIndicator", HealthIndicator.class);
-            await().atMost(PATIENCE).until(() -> indicator.health().toString().contains("proven"));
+            await().atMost(PATIENCE).until(() -> indicator.health().toString().contains("confirmed in sync"));
             Cache annotated = Shop.cache(shop, "prices");
             Cache ofTenant = Shop.cache(shop, "prices-acme");
             Shop.fill(annotated, 1, () -> prices.of(1));
@@ -135,7 +135,7 @@ class FollowedCacheIT {
                             .getDetails()
                             .get("cache price"))
                     .asString()
-                    .startsWith("no annotation names it");
+                    .startsWith("not used by any annotation");
         }
     }
 
@@ -145,7 +145,7 @@ class FollowedCacheIT {
         "products(id), unused=, products",
         "products(id), lockstep.cache.other.follow=typo(id), lockstep.cache.other.follow=typo(id)",
         "product, unused=, Expected",
-        "product(id), lockstep.follow.bound=10, 10 ms; expected from 1 s to 1 h",
+        "product(id), lockstep.follow.bound=10, 'between 1 s and 1 h, but was 10 ms'",
         "product(id), lockstep.cache.prices.database=soon-equal, Remove lockstep.cache.prices.database=soon-equal",
         "product(id), lockstep.follow.username=nobody, lockstep.follow.username"
     })
@@ -158,6 +158,6 @@ class FollowedCacheIT {
     @Test
     void aWalLimitWithoutAUnitStopsTheStart() {
         assertThatThrownBy(() -> start("product(id)", "lockstep.follow.max-slot-wal-size=512"))
-                .hasMessageContainingAll("512 bytes. Expected at least 16 MB", "lockstep.follow.max-slot-wal-size");
+                .hasMessageContainingAll("at least 16 MB, but was 512 bytes", "lockstep.follow.max-slot-wal-size");
     }
 }

@@ -141,8 +141,8 @@ class FollowedMethodsIT {
             assertThat(isCached).accepts(untouched);
             assertThat(shop.getBean(DatabaseCaches.class).caches())
                     .containsEntry("stock in Stock.inShop(String, String)", "follows stock(shop, sku)")
-                    .containsEntry("amounts in Stock.exactly(int)", "follows any change of stock")
-                    .containsEntry("stock in Stock.search(String)", "follows any change of stock");
+                    .containsEntry("amounts in Stock.exactly(int)", "follows any change to stock")
+                    .containsEntry("stock in Stock.search(String)", "follows any change to stock");
         }
     }
 }

@@ -181,7 +181,7 @@ class FollowedSetUpIT {
         String report = failedStart(property);
         assertThat(report)
                 .contains(Shop.ON_MYSQL ? "command denied" : "relation \"lockstep_gate\" does not exist")
-                .containsPattern("may not read the log \\(.*(Access denied|FATAL)");
+                .containsPattern("is not allowed to read the (binlog|change log) \\(.*(Access denied|FATAL)");
         assertThat(block(report, SQL).stream().filter(sql -> sql.startsWith("create unique index")))
                 .hasSize(Shop.ON_MYSQL ? 0 : 1);
         applyAndRestart(report);
@@ -264,7 +264,7 @@ class FollowedSetUpIT {
         restartWith(List.of("wal_level = logical"));
 
         // A member of rds_replication lacks the attribute, so another failure must not be taken for that.
-        assertThat(failedStart()).contains("FATAL").doesNotContain("may not read the log", SQL);
+        assertThat(failedStart()).contains("FATAL").doesNotContain("is not allowed to read", SQL);
         run("alter role shop replication");
         assertThatAllCachesFollow();
     }

@@ -311,7 +311,7 @@ class JpaCacheIT {
                 others.price(id);
                 assertThat(LockstepHealth.of(other).details().get("cache jpa")).contains("JPA entity", "projection");
                 assertThat(log.lines())
-                        .filteredOn(line -> line.contains("cache jpa gets few hits"))
+                        .filteredOn(line -> line.contains("cache jpa has a low hit rate"))
                         .hasSize(1);
 
                 String query = "select p.price from product p where p.id = " + id;

@@ -19,7 +19,8 @@ public final class CallFailures {
 
     private static final String BLOCKED_LOOP_HINT =
             "Unless this JVM is overloaded or was paused, a callback of an asynchronous or reactive call"
-                    + " blocks that thread. Move what blocks to another one, by thenApplyAsync or publishOn(Schedulers.boundedElastic())";
+                    + " is blocking the I/O thread. Move the blocking code to another thread with thenApplyAsync"
+                    + " or publishOn(Schedulers.boundedElastic())";
 
     private CallFailures() {}
 
@@ -34,14 +35,14 @@ public final class CallFailures {
                     call,
                     state,
                     when + ". " + BLOCKED_LOOP_HINT,
-                    "the thread that would send it and bring its answer did not get to it");
+                    "the I/O thread did not process it");
         }
         if (state instanceof CallState.Sent && call.traits.blocks(call.request)) {
             return aborted(
-                    call, state, when + ". To block for longer, use a view with a longer timeout, from within(…)", "");
+                    call, state, when + ". To block for longer, use a view with a longer timeout (View.within)", "");
         }
         CallDestination destination = call.destination();
-        return aborted(call, state, when, destination == null ? "its turn did not come" : destination.waitReason());
+        return aborted(call, state, when, destination == null ? "it did not reach the front of the queue" : destination.waitReason());
     }
 
     /**
@@ -62,11 +63,11 @@ public final class CallFailures {
                 : waitReason;
         Freshness freshness = call.policy.freshness();
         if (freshness.level() == Freshness.Level.BOUNDED && call.traits.isRead()) {
-            return new StaleReadException(call.name() + " was not answered " + when + ": " + reason
-                    + ", so the age of the replicas' data is unknown (" + freshness + ")");
+            return new StaleReadException(call.name() + " did not complete " + when + ": " + reason
+                    + ", so the replication lag is unknown (" + freshness + ")");
         }
         return new NoPrimaryException(call.name() + " was not sent: " + reason + " " + when
-                + ". Nothing was executed: it is safe to call it again");
+                + ". The command was not executed and is safe to retry");
     }
 
     /** For a call that cannot be sent now. */
@@ -74,56 +75,58 @@ public final class CallFailures {
         return call.retries().maybeApplied()
                 ? notRepeated(call, reason)
                 : new NotSentException(call.name() + " was not sent: " + reason
-                        + ". Nothing was executed: it is safe to call it again");
+                        + ". The command was not executed and is safe to retry");
     }
 
     /** For a synchronous call whose reply would arrive on the thread that waits for it. */
     static RedisException deadlock(Call call) {
-        String reason = "it blocks the thread that would bring its answer";
+        String reason = "it would block the I/O thread that delivers its reply";
         return call.retries().maybeApplied()
                 ? notRepeated(call, reason)
-                : new RefusedException(call.name() + " was not sent: " + reason + ", and with it"
-                        + " all callers of this connection. It was called in a callback of an asynchronous"
-                        + " call: continue with async() there, such as by thenCompose, or hand the"
-                        + " callback to a thread of its own, by thenApplyAsync");
+                : new RefusedException(call.name() + " was not sent: " + reason
+                        + ", stalling all users of this connection. In a callback of an asynchronous call, use async()"
+                        + " with thenCompose, or run the callback on another thread with thenApplyAsync");
     }
 
     /** For a durable write to an endpoint that reports no replication offsets. */
     public static RedisException durabilityUnsupported(Call call) {
         return call.retries().maybeApplied()
-                ? notRepeated(call, "the endpoint shows no replication offsets any more")
+                ? notRepeated(call, "the endpoint no longer reports replication offsets")
                 : durabilityUnsupported(call.name(), call.policy);
     }
 
     public static RefusedException durabilityUnsupported(String command, CallPolicy policy) {
-        return new RefusedException(command + " was not sent: it asks for the durability " + policy.durability()
-                + ", but the endpoint shows no replication ID and offset, so Lockstep cannot tell whether a replica has a write."
-                + " Write with Durability.none(), or use an endpoint whose INFO replication has them");
+        return new RefusedException(command + " was not sent: it requires durability " + policy.durability()
+                + ", but the endpoint reports no replication ID or offset, so Lockstep cannot tell whether a"
+                + " replica has a write. Write with Durability.none(), or use an endpoint whose INFO"
+                + " replication reports them");
     }
 
     /** For a call that a proxy may have passed on to a server that did not answer. */
     public static RedisException unansweredBehindProxy(Call call, NodeAddress proxy, String error) {
-        String description = call.name() + " was sent to " + proxy + ", whose server did not answer it (" + error + ")";
+        String description = call.name() + " was sent to " + proxy
+                + ", but the server behind that proxy did not respond (" + error + ")";
         return call.traits.isRead()
                 ? new RedisCommandTimeoutException(description
-                        + ", while other calls are answered. The command is too slow, or that server is down")
+                        + ", although other commands succeed. The command is too slow, or that server is down")
                 : outcomeUnknown(description);
     }
 
     /** For a write that may have run, after a sentence that says what happened. */
     public static OutcomeUnknownException outcomeUnknown(String description) {
         return new OutcomeUnknownException(
-                description + ". It may have been executed: read the key before repeating it");
+                description + ". The command may have been executed: check the key before retrying");
     }
 
     private static RedisException notRepeated(Call call, String reason) {
-        return unanswered(call, null, "before its connection was lost, and could not be repeated: " + reason);
+        return unanswered(call, null, "before its connection was lost, and could not be retried: " + reason);
     }
 
     private static RedisException unanswered(Call call, @Nullable NodeAddress node, String when) {
-        String sent = call.name() + " was sent" + (node == null ? "" : " to " + node) + " and not answered " + when;
+        String sent = call.name() + " was sent" + (node == null ? "" : " to " + node) + " but received no reply "
+                + when;
         return call.traits.isRead()
-                ? new RedisCommandTimeoutException(sent + ". It changes nothing: it is safe to call it again")
+                ? new RedisCommandTimeoutException(sent + ". The command is read-only and safe to retry")
                 : outcomeUnknown(sent);
     }
 }

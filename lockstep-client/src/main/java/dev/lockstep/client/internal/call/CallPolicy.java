@@ -30,7 +30,7 @@ public record CallPolicy(
 
     public CallPolicy withTimeout(Duration timeout) {
         if (timeout.isNegative() || timeout.isZero()) {
-            throw new IllegalArgumentException("The timeout of a call is " + timeout + "; expected more than zero");
+            throw new IllegalArgumentException("The call timeout must be positive, but was " + timeout);
         }
         long nanos = timeout.toNanos();
         return new CallPolicy(freshness, waitForReplica, () -> nanos, durability, repair, onRollback, floors);

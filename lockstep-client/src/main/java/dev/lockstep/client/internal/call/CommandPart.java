@@ -109,7 +109,7 @@ public final class CommandPart implements RedisCommand<Object, Object, Object> {
 
     @Override
     public void setOutput(CommandOutput<Object, Object, Object> ignored) {
-        throw new UnsupportedOperationException("A part keeps the output that it was made with");
+        throw new UnsupportedOperationException("The output of a split command cannot be replaced");
     }
 
     @Override

@@ -25,10 +25,10 @@ public final class HeldCallLimits {
     @Nullable
     String rejectionReason(long sizeBytes) {
         if (calls.get() >= maxCalls) {
-            return maxCalls + " calls are already held (heldCalls)";
+            return "the limit of " + maxCalls + " waiting calls is reached (heldCalls)";
         }
         if (bytes.get() + sizeBytes > maxBytes) {
-            return "the held calls would exceed " + maxBytes + " bytes (heldBytes)";
+            return "the waiting calls would exceed " + maxBytes + " bytes (heldBytes)";
         }
         return null;
     }

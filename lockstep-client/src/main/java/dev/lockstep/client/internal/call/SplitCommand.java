@@ -82,7 +82,7 @@ public final class SplitCommand {
         boolean nothingSent = failures.size() == parts.size()
                 && failures.stream().allMatch(failure -> failure.why() instanceof NotSentException);
         return nothingSent
-                ? new NotSentException(name + " was not sent, none of its " + parts.size() + " parts: "
+                ? new NotSentException(name + " was not sent (none of its " + parts.size() + " parts): "
                         + failures.get(0).why().getMessage())
                 : new PartlyFailedException(name, parts.size(), failures);
     }

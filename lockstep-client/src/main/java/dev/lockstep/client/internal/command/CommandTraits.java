@@ -112,12 +112,12 @@ public record CommandTraits(
         add(Access.MAYBE_BLOCKING_READ, "XREAD");
         add(Access.MAYBE_BLOCKING_WRITE, "XREADGROUP");
         add(Access.ROLE_CHANGE, "REPLICAOF SLAVEOF");
-        String exclusive = "it needs a connection of its own: use Lockstep.exclusive()";
+        String exclusive = "it needs a dedicated connection: use Lockstep.exclusive()";
         addRefused(Access.PREAMBLE, exclusive, "MULTI WATCH SELECT");
         addRefused(Access.WRITE, exclusive, "EXEC DISCARD UNWATCH WAIT WAITAOF");
         addRefused(
                 Access.WRITE,
-                "messages arrive on a connection of their own: use Lockstep.pubSub()",
+                "Pub/Sub needs a dedicated connection: use Lockstep.pubSub()",
                 "SUBSCRIBE PSUBSCRIBE SSUBSCRIBE UNSUBSCRIBE PUNSUBSCRIBE SUNSUBSCRIBE MONITOR");
         String shared =
                 "it would change a connection that all callers share: set user, password and options when connecting";

@@ -105,7 +105,7 @@ public final class GroupCommit {
     public void awaitConfirmation(Call call, @Nullable PositionMark mark, Runnable deliver, long nowNanos) {
         int requiredReplicas = call.policy.durability().replicas();
         if (mark == null) {
-            call.fail(lostException(call, "by a node that is not the primary any more"));
+            call.fail(lostException(call, "by a node that is no longer the primary"));
             return;
         }
         Group newGroup = null;
@@ -230,15 +230,15 @@ public final class GroupCommit {
 
     private void failAsLost(Group group) {
         for (Write write : group.writes) {
-            write.call().fail(lostException(write.call(), "by a primary that a failover has replaced"));
+            write.call().fail(lostException(write.call(), "by a primary that was then replaced in a failover"));
         }
     }
 
     private NotDurableException lostException(Call call, String how) {
         return new NotDurableException(
-                call.name() + " was executed " + how + ", before enough replicas held it (" + call.policy.durability()
-                        + "): the present primary of shard " + shard.name()
-                        + " may not hold it. Read the key, and write it again if it is gone",
+                call.name() + " was executed " + how + ", before enough replicas confirmed it ("
+                        + call.policy.durability() + "): the current primary of shard " + shard.name()
+                        + " may not have the write. Read the key, and write it again if the write was lost",
                 List.of(),
                 List.of(),
                 true);
@@ -246,9 +246,8 @@ public final class GroupCommit {
 
     private RedisException unknownOffsetException(Call call) {
         return new OutcomeUnknownException(call.name() + " was executed by the primary of shard " + shard.name()
-                + ", which did not report its replication offset afterwards: it went away, or refuses INFO"
-                + " (grant the user +info). So Lockstep does not know whether replicas hold the write:"
-                + " read the key before repeating it");
+                + ", which did not report its replication offset afterwards: it is unreachable or rejects INFO"
+                + " (grant the user +info). The write may not have been replicated: check the key before retrying");
     }
 
     /** The exception for a write that has timed out. It says which replicas hold the write. */
@@ -270,23 +269,24 @@ public final class GroupCommit {
             }
         }
         StringBuilder text = new StringBuilder(call.name()).append(" was executed by the primary of shard ");
-        text.append(shard.name()).append(", and not confirmed by ");
+        text.append(shard.name()).append(", but not confirmed by ");
         text.append(
                         group.requiredReplicas == DurabilityRequirement.ALL
                                 ? "all replicas "
-                                : group.requiredReplicas + " replicas ")
+                                : group.requiredReplicas + (group.requiredReplicas == 1 ? " replica " : " replicas "))
                 .append(when);
-        text.append(": ").append(holders.isEmpty() ? "none holds it" : "held by " + joined(holders));
+        text.append(": ").append(holders.isEmpty() ? "no replica has the write" : "confirmed by " + joined(holders));
         if (!lacking.isEmpty()) {
             text.append("; ").append(joined(lacking));
         } else if (holders.isEmpty()) {
             text.append(", as there are no replicas that could be promoted");
         }
         if (!unpromotable.isEmpty()) {
-            text.append("; not counted, as they are never promoted: ").append(joined(unpromotable));
+            text.append("; not counted (never promoted): ").append(joined(unpromotable));
         }
         text.append(
-                ". It may still be lost if the primary dies. Bring the replicas back, or write it again if that is safe");
+                ". The write may be lost if the primary fails. Restore the replicas, or retry the write if"
+                        + " that is safe");
         return new NotDurableException(text.toString(), holders, lacking, false);
     }
 

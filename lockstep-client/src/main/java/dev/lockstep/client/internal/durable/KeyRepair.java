@@ -145,7 +145,8 @@ final class KeyRepair {
                         RepairPolicy.INVALIDATE);
             } else {
                 log.warn(
-                        "Shard {}: {} keys with lost writes could not be removed from {}, and may show an old value: {}",
+                        "Shard {}: cannot delete the keys of lost writes ({} in total) from {}, so they may have"
+                                + " stale values: {}",
                         shard.name(),
                         keys.size(),
                         link,

@@ -118,8 +118,8 @@ public final class LostWriteTracker {
 
     private String unconfirmedReason() {
         return replicas.statuses().stream().noneMatch(ReplicaRouter.ReplicaStatus::promotable)
-                ? "It has no replica that could be promoted, so nothing holds them but its primary"
-                : "Give it more room (journalBytes), or see why a replica does not keep up";
+                ? "The shard has no replica that can be promoted, so these writes exist only on the primary"
+                : "Increase journalBytes, or check why a replica is lagging";
     }
 
     /** Reports a write as possibly lost, because the node that executed it is no longer the primary. */

@@ -314,7 +314,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
 
     @Override
     public void setOutput(CommandOutput<Object, Object, Object> ignored) {
-        throw new UnsupportedOperationException("An attempt keeps the output that it was made with");
+        throw new UnsupportedOperationException("The output of a command attempt cannot be replaced");
     }
 
     @Override

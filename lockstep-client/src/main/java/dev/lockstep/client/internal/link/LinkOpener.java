@@ -58,8 +58,8 @@ public final class LinkOpener {
         WrongServerException(ReachedServer reachedServer) {
             super(
                     reachedServer.isPrimary()
-                            ? "it leads to another server than the expected one"
-                            : "it says that it is a replica");
+                            ? "the address points to a different server than expected"
+                            : "the server reports that it is a replica");
         }
     }
 
@@ -237,7 +237,7 @@ public final class LinkOpener {
                         onEventLoop(connection, next, step);
                     }
                 }),
-                () -> step.completeExceptionally(new TimeoutException("it does not answer in time")));
+                () -> step.completeExceptionally(new TimeoutException("the server did not respond in time")));
         return step.whenComplete((done, failure) -> {
             if (failure != null) {
                 connection.drop();

@@ -28,8 +28,8 @@ final class SettingsCheck {
             new Rule(
                     "repl-diskless-load",
                     "flush-before-load",
-                    "a replica whose full copy breaks off is empty, but still reports its old offset."
-                            + " Set it to disabled or swapdb"),
+                    "a replica is empty after an interrupted full resync, but still reports its old offset. Set"
+                            + " it to disabled or swapdb"),
             new Rule(
                     "replica-ignore-maxmemory",
                     "no",

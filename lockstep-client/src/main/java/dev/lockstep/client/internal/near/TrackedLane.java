@@ -175,7 +175,7 @@ public final class TrackedLane implements TrackingPeriod.Shard {
         } else if (failure != null && Causes.find(failure, RedisCommandExecutionException.class) != null) {
             warn(Causes.rootMessage(failure));
         } else {
-            log.debug("No connection to {}'s primary for values to be kept: {}", shard.name(), String.valueOf(failure));
+            log.debug("Cannot open the near cache connection to the primary of shard {}: {}", shard.name(), String.valueOf(failure));
         }
     }
 
@@ -196,7 +196,7 @@ public final class TrackedLane implements TrackingPeriod.Shard {
     void warn(String reason) {
         if (!reason.equals(lastWarning)) {
             lastWarning = reason;
-            log.warn("No values of shard {} are kept for now: {}", shard.name(), reason);
+            log.warn("Near caching is suspended for shard {}: {}", shard.name(), reason);
         }
     }
 
@@ -215,7 +215,7 @@ public final class TrackedLane implements TrackingPeriod.Shard {
             }
         }
         if (wasUsable) {
-            shard.requestProbe(source.address, "no answer for " + Durations.format(durationNanos));
+            shard.requestProbe(source.address, "no response for " + Durations.format(durationNanos));
         }
         // The server answers on other connections, so this one is probably half-open.
         if (durationNanos > ShardContext.HALF_OPEN_AFTER_NANOS && shard.isReachable(source.address)) {

@@ -71,7 +71,7 @@ final class TrackedLinkHandler implements NodeLink.Handler {
             if (link.initialReplicationInfo == null) {
                 completeBatch(this, tracking.onPong(report.sentAtNanos), link);
             } else if (info == null) {
-                lane.closeUnusable(link, "it does not report its replication offset: " + report.error());
+                lane.closeUnusable(link, "the server does not report its replication offset: " + report.error());
                 reads.forEach(Read::resubmitUncached);
             } else {
                 onReplicationInfo(this, info, report.sentAtNanos, link);
@@ -106,7 +106,7 @@ final class TrackedLinkHandler implements NodeLink.Handler {
             replyReceived = true;
             String error = ttl.error();
             if (error != null && error.startsWith("NOPERM")) {
-                lane.warn(ttl.link.address + " does not report when keys expire (" + error + "): grant the user +pttl");
+                lane.warn(ttl.link.address + " does not report key TTLs (" + error + "): grant the user +pttl");
             } else if (millis instanceof Long number) {
                 ttlMillis = number;
             }
@@ -161,7 +161,7 @@ final class TrackedLinkHandler implements NodeLink.Handler {
                 return;
             }
         } catch (RuntimeException e) { // a bug, but it must not cause a stale read
-            log.error("An invalidation could not be passed on, so the near cache drops all its values", e);
+            log.error("Cannot deliver an invalidation; clearing the near cache", e);
         }
         tracking.invalidateAll();
         nearCaches.onShardInvalidated();
@@ -211,7 +211,8 @@ final class TrackedLinkHandler implements NodeLink.Handler {
         }
         if (clusterInfoRefused) {
             log.info(
-                    "{} refuses CLUSTER INFO, so near caches will not notice if it is cut off from its cluster. Grant the user +cluster|info",
+                    "{} rejects CLUSTER INFO, so near caches will not notice if it is cut off from its cluster."
+                            + " Grant the user +cluster|info",
                     reply.link.address);
         }
     }
@@ -239,7 +240,7 @@ final class TrackedLinkHandler implements NodeLink.Handler {
         }
         boolean fromCurrentPrimary = completeBatch(batch, tracking.onReplicationInfo(info, requestedAtNanos), link);
         if (info.role() != Role.PRIMARY) {
-            lane.closeUnusable(link, "it says that it is a replica");
+            lane.closeUnusable(link, "the server reports that it is a replica");
         } else if (!fromCurrentPrimary) {
             lane.primary.requestPosition(); // the shared connection may not have seen a new replication ID yet
         }

@@ -119,7 +119,7 @@ public final class CallDispatcher {
     static @Nullable RuntimeException overdueException(RedisCommand<?, ?, ?> command) {
         return CommandTraits.of(command).isRead()
                 ? null
-                : CallFailures.outcomeUnknown(command.getType() + " was not answered within its timeout");
+                : CallFailures.outcomeUnknown(command.getType() + " received no reply within its timeout");
     }
 
     /** Submits the command, or fails it if that is not possible. */
@@ -224,6 +224,7 @@ public final class CallDispatcher {
 
     private static void refuseAsClosed(Call call) {
         call.fail(new NotSentException(
-                call.name() + " was not sent: this Lockstep is closed. Open another one, or close it later"));
+                call.name()
+                        + " was not sent: this Lockstep instance is closed. Create a new instance, or close this one later"));
     }
 }

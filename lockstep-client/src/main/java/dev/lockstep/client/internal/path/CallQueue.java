@@ -121,7 +121,7 @@ final class CallQueue {
         }
         unsent.forEach(entry -> entry.command.completeExceptionally(closedException(entry.command)));
         sent.forEach(entry -> entry.command.completeExceptionally(new OutcomeUnknownException(entry.command.getType()
-                + " was not answered before its connection was closed. It may have been executed")));
+                + " received no reply before its connection was closed. It may have been executed")));
         if (!sent.isEmpty()) {
             dispatcher.dropEndedBlockingCalls();
         }
@@ -129,7 +129,7 @@ final class CallQueue {
 
     static NotSentException closedException(RedisCommand<?, ?, ?> command) {
         return new NotSentException("Connection is closed, so " + command.getType()
-                + " was not sent. Take another one from View.connection()");
+                + " was not sent. Get a new connection from View.connection()");
     }
 
     private synchronized boolean tryAdmit(Entry entry) {

@@ -138,8 +138,8 @@ public final class ClusterDispatcher {
                         .map(String::valueOf)
                         .collect(Collectors.joining(", "))
                 + (slotList.size() > MAX_LISTED_IN_MESSAGE ? ", …" : "")
-                + "), and a Redis Cluster executes it only on keys of one slot. Give the keys a common hash tag, such as"
-                + " {user1}:cart and {user1}:orders");
+                + "), and Redis Cluster requires all keys of this command to be in one slot. Give the keys a"
+                + " common hash tag, such as {user1}:cart and {user1}:orders");
     }
 
     private static String describeKeys(

@@ -98,8 +98,8 @@ final class ExclusiveConnector {
                 interrupted |= Thread.interrupted();
                 if (threadLimitRejection.isDone()) {
                     result.completeExceptionally(new NoPrimaryException(
-                            "No exclusive connection was opened: there was no primary, and the limit of"
-                                    + " waiting threads was reached (maxWaitingThreads)"));
+                            "Cannot open an exclusive connection: there is no primary, and the limit of waiting threads"
+                                    + " was reached (maxWaitingThreads)"));
                 }
                 core.environment
                         .scheduler()
@@ -117,9 +117,9 @@ final class ExclusiveConnector {
     private boolean checkDone() {
         if (core.routes.isClosed()) {
             result.completeExceptionally(
-                    new NotSentException("No exclusive connection was opened: this Lockstep is closed"));
+                    new NotSentException("Cannot open an exclusive connection: this Lockstep instance is closed"));
         } else if (core.nowNanos() - deadlineNanos > 0) {
-            result.completeExceptionally(new NoPrimaryException("No exclusive connection was opened within "
+            result.completeExceptionally(new NoPrimaryException("Cannot open an exclusive connection within "
                     + Durations.format(timeoutNanos) + ": " + waitReason()));
         }
         return result.isDone();
@@ -157,7 +157,7 @@ final class ExclusiveConnector {
                 .whenComplete((done, failure) -> {
                     if (failure != null) {
                         lastFailure =
-                                "no connection to " + primary + " could be made (" + Causes.rootMessage(failure) + ")";
+                                "connecting to " + primary + " failed (" + Causes.rootMessage(failure) + ")";
                         shard.context.requestProbe(primary, "no exclusive connection");
                         retryIn(FAILURE_BACKOFF.delayNanos(failures++));
                     }
@@ -196,7 +196,7 @@ final class ExclusiveConnector {
         String serverId = shard.primary.verifyServer(handshake.reachedServer());
         if (serverId == null) {
             shard.context.opener.closeLater(handshake);
-            lastFailure = "new connections did not reach the present primary";
+            lastFailure = "new connections did not reach the current primary";
             retryIn(WRONG_SERVER_BACKOFF.delayNanos(++wrongServerCount / 2));
         } else {
             complete(new BorrowedLink(new ExclusiveLink(shard, handshake, serverId, loginId), slot, null));

@@ -245,7 +245,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
     private boolean admit(Call call, ExclusiveLink link) {
         if (call.failIfWouldDeadlock(link.connection)) {
             markTransactionIncomplete(
-                    new RefusedException(call.name() + " was called on the thread that would bring its answer"));
+                    new RefusedException(call.name() + " was called on the I/O thread that delivers its reply"));
             return false;
         }
         if (link.shard.primary.isIsolated()) { // it may have been replaced behind a network partition
@@ -257,9 +257,10 @@ public final class ExclusiveDispatcher implements Dispatcher {
             return true;
         }
         outstanding.addAndGet(-REPLY);
-        call.fail(new NotSentException(call.name() + " was not sent: this exclusive connection to " + link.address()
+        call.fail(new NotSentException(call.name() + " was not sent: this exclusive connection to "
+                + link.address()
                 + Objects.requireNonNullElse(closeReason.get(), " was lost")
-                + ". Close it, and begin again on another one"));
+                + ". Close it and retry on a new connection"));
         return false;
     }
 
@@ -331,7 +332,8 @@ public final class ExclusiveDispatcher implements Dispatcher {
             if (call.traits.access() == CommandTraits.Access.PREAMBLE) {
                 writer.close(); // later calls must not run without this MULTI, WATCH, SELECT or the like
             } else if (entry.step.isInside()) {
-                entry.transaction().markIncomplete(new NotSentException(call.name() + " had ended before it was sent"));
+                entry.transaction().markIncomplete(new NotSentException(call.name()
+                        + " was already completed or cancelled before it was sent"));
             }
         } else if (entry.step.isInside()) {
             batch.accept(observe(entry, link));
@@ -412,7 +414,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
             core.routes.onExclusiveRedirect(slot, redirect, link.shard);
             call.fail(new NotSentException(
                     call.name() + " was not executed: its slot is not served by " + link.address() + " now ("
-                            + redirect.text() + "). Close this exclusive connection and begin again on another one"));
+                            + redirect.text() + "). Close this exclusive connection and retry on a new one"));
         } else if (error != null
                 && mayBeProxy
                 && !inside
@@ -455,7 +457,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
             NodeAddress address = writer.link().address();
             if (entry.step.isInside() && !entry.transaction().state().mayHaveExecuted()) {
                 entry.call.fail(new NotSentException("The transaction on the exclusive connection to " + address
-                        + " was not executed: the connection was lost before EXEC. It is safe to begin it again"));
+                        + " was not executed: the connection was lost before EXEC. It is safe to retry"));
             } else {
                 entry.call.abort(
                         "before the connection was lost", "the exclusive connection to " + address + " was lost");
@@ -474,7 +476,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
                         || failure instanceof CancellationException) {
                     linkState.set(LinkState.DIRTY);
                     call.runFence();
-                    close(" was closed, since " + call.name() + " had ended without a reply");
+                    close(" was closed because " + call.name() + " ended without a reply");
                 }
             });
         }

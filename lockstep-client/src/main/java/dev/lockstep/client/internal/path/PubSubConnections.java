@@ -110,7 +110,7 @@ public final class PubSubConnections {
             if (unansweredTicks >= MIN_UNANSWERED_TICKS
                     && TimeUnit.SECONDS.toNanos(silentTicks) >= shard.context.keepAliveTimeoutNanos()) {
                 log.warn(
-                        "The connection for messages to {} has gone silent, so messages may be lost. Reconnecting",
+                        "The Pub/Sub connection to {} is not responding, so messages may be lost. Reconnecting",
                         address());
                 endpoint(this).disconnect();
             }
@@ -238,7 +238,7 @@ public final class PubSubConnections {
                         return connect(codec, slot, deployment.dataNode(address), shard);
                     } catch (RedisException e) {
                         lastFailure = e;
-                        shard.context.requestProbe(address, "no connection for messages");
+                        shard.context.requestProbe(address, "no Pub/Sub connection");
                     }
                 }
                 preferredShard.incrementAndGet();
@@ -248,7 +248,7 @@ public final class PubSubConnections {
                 }
                 scheduler.await(rejection, Math.min(leftNanos, RETRY_BACKOFF.delayNanos(attempts)));
             }
-            throw new NoPrimaryException("No connection for messages was opened: this Lockstep is closed");
+            throw new NoPrimaryException("Cannot open a Pub/Sub connection: this Lockstep instance is closed");
         } finally {
             rejection.cancel(false);
         }
@@ -271,7 +271,7 @@ public final class PubSubConnections {
     }
 
     private static NoPrimaryException notOpened(@Nullable ShardRoute shard, @Nullable RedisException failure) {
-        String message = "No connection for messages was opened: ";
+        String message = "Cannot open a Pub/Sub connection: ";
         if (failure == null) {
             return new NoPrimaryException(message + (shard == null ? "there is no primary" : shard.waitReason()));
         }
@@ -281,7 +281,7 @@ public final class PubSubConnections {
     /** Handles migrated shard channels, and keyspace notifications from other shards. */
     private <K, V> void installClusterHooks(Entry entry, FollowingPubSub<K, V> connection, RedisCodec<K, V> codec) {
         connection.onLossOfShardChannels(
-                () -> entry.shard.requestPrimaryProbe("it ended the subscription of a shard channel"));
+                () -> entry.shard.requestPrimaryProbe("the server ended a shard channel subscription"));
         if (entry.slot == ANY_SLOT && routes.isCluster()) {
             KeyspaceNotifications<K, V> notifications =
                     new KeyspaceNotifications<>(connection, other -> open(codec, other));
@@ -364,7 +364,7 @@ public final class PubSubConnections {
                 }
                 entry.connection.checkSilence(entry::onSilence);
             } catch (RuntimeException e) { // the connection may be closing; the others still need their check
-                log.debug("A connection for messages could not be checked", e);
+                log.debug("Health check of a Pub/Sub connection failed", e);
             }
         }
     }

@@ -39,7 +39,8 @@ record ShardScan(ShardRoute shard, List<ShardRoute> shards, String cursor) {
         }
         throw new NotSentException(
                 "SCAN was not sent: its cursor " + cursor
-                        + " belongs to no shard of this cluster. Take the cursor that the last step returned, or begin again with 0");
+                        + " belongs to no shard of this cluster. Use the cursor returned by the previous SCAN, or"
+                        + " restart with cursor 0");
     }
 
     String description() {

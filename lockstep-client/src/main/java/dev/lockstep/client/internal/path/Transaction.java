@@ -131,7 +131,7 @@ final class Transaction {
         if (cause == null) {
             return null;
         }
-        String reason = "The transaction was not executed, and is discarded: a command of it was not sent. "
+        String reason = "The transaction was discarded because one of its commands was not sent. "
                 + cause.getMessage();
         return cause instanceof RefusedException
                 ? new RefusedException(reason, cause)

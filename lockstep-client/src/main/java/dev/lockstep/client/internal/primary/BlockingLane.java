@@ -126,7 +126,8 @@ public final class BlockingLane implements CallDestination {
         shard.opener.open(address, verifier, new BlockingHandler()).whenComplete((newLink, failure) -> {
             connectError = failure == null
                     ? null
-                    : "no connection of its own to " + address + " could be made (" + Causes.rootMessage(failure) + ")";
+                    : "a dedicated connection to " + address + " could not be opened (" + Causes.rootMessage(failure)
+                            + ")";
             if (newLink == null) {
                 shard.requestProbe(address, "no connection for a blocking command");
                 retry(call, failures.getAndIncrement());

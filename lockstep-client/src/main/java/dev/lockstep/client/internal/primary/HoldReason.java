@@ -34,11 +34,12 @@ final class HoldReason {
         }
         return switch (state) {
             case OPEN -> subject + " was busy";
-            case SILENT, BACKEND_DOWN -> subject + " did not answer" + (proxyError == null ? "" : ": " + proxyError);
+            case SILENT, BACKEND_DOWN -> subject + " did not respond" + (proxyError == null ? "" : ": " + proxyError);
             default ->
                 connectError.isEmpty() && state == State.CONNECTING
                         ? "the connection to " + subject + " was not open yet"
-                        : "no connection to a primary of " + name + " could be made (last known: " + primary
+                        : "no primary of " + name + " was reachable (last known: "
+                                + primary
                                 + connectError + ")";
         };
     }

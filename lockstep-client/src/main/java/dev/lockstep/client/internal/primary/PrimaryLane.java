@@ -134,11 +134,11 @@ public final class PrimaryLane {
                 heldCalls.drain(primary::send);
                 open = primary;
             }
-            case SUSPECT -> shard.requestProbe(requireCurrent().link().address, "no answer within the socket timeout");
+            case SUSPECT -> shard.requestProbe(requireCurrent().link().address, "no response within the socket timeout");
             case RETIRE -> requireCurrent().retire();
             case DROP -> {
                 NodeLink link = requireCurrent().link();
-                log.info("{} has not answered for seconds; closing this connection", link);
+                log.info("{} has not responded for several seconds; closing this connection", link);
                 link.closeGracefully();
             }
             case PREPARE, NOTHING -> {} // prepare() follows later, since listeners must not run under the lock
@@ -190,7 +190,7 @@ public final class PrimaryLane {
         }
         switch (state) {
             case REMOVED -> owner.forwardToSlotOwner(call);
-            case CLOSED -> refuse(call, "this Lockstep is closed");
+            case CLOSED -> refuse(call, "this Lockstep instance is closed");
             default -> {
                 String rejection = heldCalls.add(call);
                 if (rejection != null) {
@@ -288,7 +288,7 @@ public final class PrimaryLane {
                 transition(target.isolated ? Event.PREPARED_ISOLATED : Event.PREPARED, primary.link());
             }
         } catch (Throwable e) { // a bug, but it must not leave the lane without a primary for ever
-            log.error("The connection to the new primary {} could not be taken into use", primary.link(), e);
+            log.error("Cannot switch to the connection to the new primary {}", primary.link(), e);
             primary.link().close();
         }
     }
@@ -296,7 +296,8 @@ public final class PrimaryLane {
     /** Fails the held retries of writes, because the connection that carried their first attempt could not be fenced. */
     private void failRepeatedWrites() {
         String when =
-                "before its connection was lost; the server does not allow CLIENT KILL of that connection, which would make repeating it safe";
+                "before its connection was lost; the server does not allow CLIENT KILL of that connection,"
+                        + " which is required for a safe retry";
         removeHeld(call -> call.retries().maybeApplied()).forEach(call -> call.abort(when, ""));
     }
 
@@ -351,7 +352,7 @@ public final class PrimaryLane {
             addRefused(call);
             transition(Event.DEMOTED, source);
         }
-        shard.requestProbe(source.address, error == null ? "it says that it is a replica" : error);
+        shard.requestProbe(source.address, error == null ? "the server reports that it is a replica" : error);
     }
 
     void onReplicationInfo(NodeLink source, ReplicationInfo info, boolean showsDemotion, long requestedAtNanos) {
@@ -547,7 +548,7 @@ public final class PrimaryLane {
         if (state == State.REMOVED) {
             owner.forwardToSlotOwner(call);
         } else {
-            call.abort("before Lockstep was closed", "it was held");
+            call.abort("before Lockstep was closed", "it was still waiting for a primary");
         }
     }
 }

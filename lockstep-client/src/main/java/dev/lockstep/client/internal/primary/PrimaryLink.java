@@ -18,8 +18,8 @@ record PrimaryLink(NodeLink link, PrimaryLinkHandler handler, ShardContext shard
         String scanServerId = call.pinnedServerId();
         if (scanServerId != null && !scanServerId.equals(serverId())) {
             String reason = call.name()
-                    + " was not sent: its cursor belongs to a former primary and is not valid on the present one, "
-                    + link.address + ". Begin the iteration again";
+                    + " was not sent: its cursor belongs to a former primary and is not valid on the current primary, "
+                    + link.address + ". Restart the scan";
             shard.scheduler.schedule(0, () -> call.fail(new NotSentException(reason)));
             return true;
         }

@@ -103,9 +103,9 @@ final class PrimaryOpener {
 
     /** @param failure null if the link was opened, and lost at once */
     void onConnectFailed(NodeAddress address, @Nullable Throwable failure) {
-        error = ": " + (failure == null ? "it closes new connections" : Causes.rootMessage(failure));
-        log.debug("No connection to a primary at {}{}", address, error);
-        shard.requestProbe(address, "no primary there");
+        error = ": " + (failure == null ? "the server closes new connections" : Causes.rootMessage(failure));
+        log.debug("Cannot connect to a primary at {}{}", address, error);
+        shard.requestProbe(address, "no primary at this address");
     }
 
     /** A colon and why the last attempt to connect failed; empty if it has not. */

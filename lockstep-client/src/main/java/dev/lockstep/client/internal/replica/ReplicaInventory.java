@@ -160,7 +160,8 @@ final class ReplicaInventory {
                 address,
                 shard.isStandalone() || (node != null && node.promotable()),
                 offsetsValid && line.online() ? line.offset() : -1,
-                problem != null ? problem : "its primary heard from it " + line.lagSeconds() + " s ago",
+                problem != null ? problem : "its last acknowledgement reached the primary " + line.lagSeconds()
+                        + " s ago",
                 alive && node != null && node.wasProbed() ? requestAcks : () -> {},
                 true);
     }
@@ -188,7 +189,7 @@ final class ReplicaInventory {
                     address,
                     true,
                     -1,
-                    "it has left its primary within the last minute, or has become the primary",
+                    "it disconnected from its primary within the last minute, or was promoted",
                     () -> {},
                     true));
         }

@@ -156,7 +156,7 @@ final class ReplicaLane {
     String lagReason() {
         ReplicationInfo info = latestInfo();
         if (info == null) {
-            return "it does not answer";
+            return "it is not responding";
         }
         return info.linkUp() ? "" : "its link to the primary is down";
     }
@@ -303,7 +303,7 @@ final class ReplicaLane {
             shard.opener.checkSettings(newLink);
             onAvailable(newLink);
         } else {
-            log.debug("No connection to replica {}: {}", address, String.valueOf(failure));
+            log.debug("Cannot connect to replica {}: {}", address, String.valueOf(failure));
             if (newLink != null) {
                 newLink.close();
             }
@@ -312,13 +312,13 @@ final class ReplicaLane {
 
     /** Closes the link to a replica that serves no reads now, because it loads its data or has lost its primary. */
     void closeUnusable(NodeLink source, String reason) {
-        log.debug("Replica {} cannot be read from: {}", address, reason);
+        log.debug("Cannot read from replica {}: {}", address, reason);
         source.close();
     }
 
     void onUnresponsive(NodeLink source, long durationNanos) {
         if (markUnusable(source)) {
-            shard.requestProbe(address, "no answer for " + Durations.format(durationNanos));
+            shard.requestProbe(address, "no response for " + Durations.format(durationNanos));
             publishAvailability(source, false);
         }
         // The server answers on other connections, so this one is probably half-open.

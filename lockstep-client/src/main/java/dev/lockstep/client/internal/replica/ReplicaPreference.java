@@ -65,7 +65,7 @@ public final class ReplicaPreference {
             problem = " (" + String.valueOf(e.getMessage()).lines().findFirst().orElse("") + ")";
         }
         throw new IllegalArgumentException(
-                "The preferred replicas are given as '" + text + "'" + problem + "; " + EXPECTED);
+                "Invalid replica preference '" + text + "'" + problem + "; " + EXPECTED);
     }
 
     public static ReplicaPreference of(ReadFrom readFrom) {
@@ -99,7 +99,7 @@ public final class ReplicaPreference {
                     .toList();
         } catch (RuntimeException e) { // an application's own ReadFrom may expect a primary, or Lettuce's node classes
             log.warn(
-                    "{} has failed to select among the replicas, so reads use all of them: {}",
+                    "Replica selector {} failed, so reads use all replicas: {}",
                     readFrom.getClass().getName(),
                     e.toString());
             return lanes;

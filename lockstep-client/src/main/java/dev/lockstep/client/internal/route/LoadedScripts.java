@@ -52,7 +52,7 @@ final class LoadedScripts {
         try {
             return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(body));
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("Every Java has SHA-1", e);
+            throw new IllegalStateException("SHA-1 is not available in this JVM", e);
         }
     }
 }

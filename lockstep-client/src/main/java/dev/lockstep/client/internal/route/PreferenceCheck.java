@@ -34,8 +34,9 @@ public final class PreferenceCheck {
                 .toList();
         if (!replicas.isEmpty() && --remainingChecks == 0) {
             log.warn(
-                    "No replica matches the preference (preferReplicas; in Spring read-from or lockstep.prefer-replicas), so reads use all of"
-                            + " them, such as {}. A subnet or a regex must match these hosts, and a zone needs Valkey's availability-zone",
+                    "No replica matches the preference (preferReplicas; in Spring read-from or"
+                            + " lockstep.prefer-replicas), so reads use all replicas, such as {}. A subnet or a regex must"
+                            + " match these hosts, and a zone needs Valkey's availability-zone",
                     replicas);
         }
     }

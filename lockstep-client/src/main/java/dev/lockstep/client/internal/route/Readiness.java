@@ -21,7 +21,7 @@ public final class Readiness {
     public static @Nullable String waitReason(RoutingTable routes) {
         Topology topology = routes.environment.topology().current();
         if (routes.isClosed()) {
-            return "this Lockstep is closed";
+            return "this Lockstep instance is closed";
         }
         for (ShardRoute shard : routes.shards()) {
             NodeAddress primary = shard.primary.openAddress();
@@ -29,7 +29,7 @@ public final class Readiness {
                 return shard.waitReason();
             }
             if (shard.ownsSlots && shard.isConnectedButFailingProbes() && !shard.primary.hasRecentPong()) {
-                return "the primary of shard " + shard.name() + " (" + primary + ") did not answer";
+                return "the primary of shard " + shard.name() + " (" + primary + ") did not respond";
             }
         }
         boolean uncovered = routes.shards().isEmpty()

@@ -150,8 +150,9 @@ public final class RoutingTable {
         List<ShardRoute> current = shards();
         if (current.isEmpty()) {
             throw new NoPrimaryException(
-                    commandName + " was not sent: no shard of the cluster is known yet. Nothing was executed:"
-                            + " it is safe to call it again");
+                    commandName
+                            + " was not sent: no shard of the cluster is known yet. The command was not executed and is"
+                            + " safe to retry");
         }
         return current;
     }

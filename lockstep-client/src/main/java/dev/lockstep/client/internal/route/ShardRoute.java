@@ -286,8 +286,8 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         }
         boolean thrown =
                 read.fail(new StaleReadException("A failover of " + (inThisShard ? "shard " + name() : "a shard")
-                        + " took back writes that this session had seen. The session continues with the data of the"
-                        + " new primary: read again what you need"));
+                        + " rolled back writes that this session had seen. The session continues with the data of the"
+                        + " new primary: re-read any values that you depend on"));
         if (!thrown) { // the read had timed out, so the next one must report the rollback
             if (inThisShard) {
                 floor.flagRollback();

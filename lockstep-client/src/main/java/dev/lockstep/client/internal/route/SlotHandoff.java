@@ -164,8 +164,7 @@ final class SlotHandoff implements CallDestination {
 
     @Override
     public String waitReason() {
-        return "slot " + slot + " had no owner to send it to (" + reason + routes.environment.discoveryErrorSuffix()
-                + ")";
+        return "slot " + slot + " had no available owner (" + reason + routes.environment.discoveryErrorSuffix() + ")";
     }
 
     synchronized void removeCompleted() {

@@ -68,7 +68,7 @@ final class SlotRoutes {
         this.topologyOwners = new AtomicReferenceArray<>(size);
         this.moveCounts = new AtomicIntegerArray(size);
         for (int slot = 0; slot < size; slot++) {
-            SlotHandoff uncovered = new SlotHandoff(slot, null, this, "no shard covers it");
+            SlotHandoff uncovered = new SlotHandoff(slot, null, this, "not served by any shard");
             handoffs.add(uncovered);
             entries.set(slot, uncovered);
         }
@@ -176,7 +176,7 @@ final class SlotRoutes {
 
     /** Returns the new handoff; null if the slot is already there, or an existing handoff now leads there. */
     private @Nullable SlotHandoff assign(int slot, @Nullable ShardRoute to) {
-        String reason = to == null ? "no shard covers it any more" : "it goes to shard " + to.name();
+        String reason = to == null ? "no longer served by any shard" : "now served by shard " + to.name();
         for (CallDestination entry = destination(slot); entry != to; entry = destination(slot)) {
             if (entry instanceof SlotHandoff handoff) {
                 if (handoff.setTarget(to, reason)) {
@@ -239,7 +239,7 @@ final class SlotRoutes {
             scheduler.schedule(OWNER_LOOKUP_DELAY_NANOS, () -> {
                 ShardRoute owner = topologyOwner(handoff.slot);
                 if (owner != null && !handoff.hasTarget()) {
-                    handoff.setTarget(owner, "the topology has it there");
+                    handoff.setTarget(owner, "according to the cluster topology");
                 } else {
                     resolveTargetLater(handoff);
                 }

@@ -45,9 +45,10 @@ public final class CallTimeout {
                 .anyMatch(shard -> !shard.replicas().isEmpty());
         if (canFailOver && warned.compareAndSet(false, true)) {
             log.warn(
-                    "{}: a failover takes about {} s ({} is {}), but calls time out after {}. To let them wait, set"
-                            + " lockstep.wait-for-failover=true with Spring Boot, or else waitForFailover(true) on Lockstep.builder."
-                            + " In a web server, also set lockstep.max-waiting-threads=50, or else maxWaitingThreads(50)",
+                    "{}: a failover takes about {} s ({} is {}), but calls time out after {}. To let them wait,"
+                            + " set lockstep.wait-for-failover=true with Spring Boot, or waitForFailover(true) on"
+                            + " Lockstep.builder. In a web server, also set lockstep.max-waiting-threads=50, or"
+                            + " maxWaitingThreads(50)",
                     environment.deployment(),
                     timing.expectedDuration().plusMillis(999).toSeconds(),
                     timing.setting(),

@@ -13,17 +13,17 @@ class CallFailuresTest {
     @ParameterizedTest(name = "{0}, {1}: {2}")
     @CsvSource(delimiter = '|', textBlock = """
             # command | events                        | exception           | message
-            GET k     | -                             | NoPrimary           | its turn did not come
-            INCR k    | held                          | NoPrimary           | Nothing was executed
+            GET k     | -                             | NoPrimary           | it did not reach the front of the queue
+            INCR k    | held                          | NoPrimary           | The command was not executed
             INCR k    | connecting                    | NoPrimary           | no connection was free
-            INCR k    | queued                        | NoPrimary           | blocks that thread
-            INCR k    | queued-on-dead                | NoPrimary           | its turn did not come
-            INCR k    | sent unsent held              | NoPrimary           | Nothing was executed
-            GET k     | sent                          | RedisCommandTimeout | sent to redis:6379 and not answered
-            INCR k    | sent                          | OutcomeUnknown      | sent to redis:6379 and not answered
+            INCR k    | queued                        | NoPrimary           | is blocking the I/O thread
+            INCR k    | queued-on-dead                | NoPrimary           | it did not reach the front of the queue
+            INCR k    | sent unsent held              | NoPrimary           | The command was not executed
+            GET k     | sent                          | RedisCommandTimeout | sent to redis:6379 but received no reply
+            INCR k    | sent                          | OutcomeUnknown      | sent to redis:6379 but received no reply
             BLPOP k 0 | sent                          | OutcomeUnknown      | To block for longer
-            SET k v   | sent unanswered unsent held   | OutcomeUnknown      | SET was sent and not answered
-            SET k v   | sent unanswered unsent queued | OutcomeUnknown      | blocks that thread
+            SET k v   | sent unanswered unsent held   | OutcomeUnknown      | SET was sent but received no reply
+            SET k v   | sent unanswered unsent queued | OutcomeUnknown      | is blocking the I/O thread
             SET k v   | sent confirming               | Redis               | not confirmed within its timeout of 1 s
             """)
     void aTimeoutSaysWhetherTheCommandMayHaveRun(String command, String events, String exception, String message) {

@@ -141,7 +141,7 @@ class GuardRecipesIT {
         start(List.of(11));
         until(() -> log(11).contains("Too few sentinels"));
         start(SENTINELS);
-        until(() -> log(11).contains("The sentinels name " + NETWORK + promoted));
+        until(() -> log(11).contains("The sentinels report " + NETWORK + promoted));
         start(List.of(12, 13));
         awaitKeys(SERVERS, 2);
 
@@ -171,7 +171,7 @@ class GuardRecipesIT {
         kill(lost);
         shell().run("rm -r " + lost).with(0, "");
         start(List.of(lost));
-        until(() -> log(lost).contains("make the file first there, not here"));
+        until(() -> log(lost).contains("create the file first there, not here"));
         long lastWrite = System.currentTimeMillis();
         until(() -> System.currentTimeMillis() > lastWrite + 2000); // the guard compares whole seconds
         Files.createFile(folder.resolve(lost + "/first"));
@@ -184,7 +184,7 @@ class GuardRecipesIT {
         kill(lost);
         until(() -> log(newest).endsWith("with the newest data only.\n"));
         start(List.of(lost));
-        until(() -> log(newest).endsWith("if the data may go.\n"));
+        until(() -> log(newest).endsWith("if the data can be discarded.\n"));
         kill(lost);
         Files.createFile(folder.resolve(newest + "/first"));
         until(() -> ask(newest, "DBSIZE").equals("3"));

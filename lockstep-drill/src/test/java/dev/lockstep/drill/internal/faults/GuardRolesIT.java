@@ -69,7 +69,7 @@ class GuardRolesIT {
             String newer = group + withLog(promoted);
             String stale = "replicaof 127.0.0.1 " + former.port();
 
-            guard(older).with(4, "The sentinels name " + address(promoted));
+            guard(older).with(4, "The sentinels report " + address(promoted));
             guard(older + " --data " + former.directory().resolve("dump.rdb")).with(4, "may be older");
             for (String words : List.of("--" + stale, "'--" + stale + "'", "--" + stale.replace("replica", "slave"))) {
                 Ended ended = guard(newer + " -- redis-server --dir 'a  b' " + words + " --port 1");

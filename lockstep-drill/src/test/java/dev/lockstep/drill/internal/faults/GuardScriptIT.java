@@ -51,7 +51,7 @@ class GuardScriptIT {
             LocalServer primary = redis.primary();
             LocalServer replica = redis.replicas().get(0);
             String options = "--wait 0 " + among(primary, replica);
-            guard(options).with(2, "A server already answers");
+            guard(options).with(2, "A server is already running");
             writeAndKill(primary, replica);
 
             Ended held = guard(options + " --first -- echo started").with(3, "holds the data");
@@ -75,7 +75,7 @@ class GuardScriptIT {
             environment.put("REDISCLI_AUTH", "wrong");
             guard(options + " --first").with(5, "Check REDISCLI_AUTH");
             replica.pause();
-            guard(options + " --timeout 1").with(4, "no answer within 1 s");
+            guard(options + " --timeout 1").with(4, "no response within 1 s");
             replica.kill();
             guard(options).with(4, address(replica));
             guard(options + " --first").with(0, "because of --first");
@@ -254,7 +254,7 @@ class GuardScriptIT {
 
     @Test
     void saysWhatIsWrongWithItsOptions() throws Exception {
-        guard("").with(2, "Name this server with --self");
+        guard("").with(2, "Specify this server's address with --self");
         guard("--self 127.0.0.1").with(2, "takes HOST:PORT");
         guard("--self ::1").with(2, "in brackets");
         guard("--peer 'redis://:" + SECRET + "@127.0.0.1:1'").with(2, "not a URI");

@@ -124,7 +124,8 @@ final class AutoPlanner implements Planner {
         String describe() {
             String tables = plan.describe(argumentCount, tokens);
             String bounded =
-                    "lives at most the bound" + (problem == null ? " in another process" : ", since a load " + problem);
+                    "expires within the staleness bound"
+                            + (problem == null ? " in another process" : ", since a load " + problem);
             if (!plan.terms().contains(Term.of(Dependency.BOUND))) {
                 return "follows " + tables;
             }
@@ -292,7 +293,7 @@ final class AutoPlanner implements Planner {
                     .toList();
             if (!unreported.isEmpty()) {
                 log.warn(
-                        "Values of the {} live at most the bound, since a load {}",
+                        "Values of the {} expire within the staleness bound, since a load {}",
                         subjectOf(method),
                         join(unreported));
             }

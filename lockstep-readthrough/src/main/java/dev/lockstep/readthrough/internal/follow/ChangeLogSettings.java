@@ -61,8 +61,8 @@ public final class ChangeLogSettings {
     public void maxSlotWalBytes(long bytes) {
         if (bytes < MIN_SLOT_WAL_BYTES) {
             throw new IllegalArgumentException(
-                    "The WAL limit of a replication slot is " + bytes
-                            + " bytes. Expected at least 16 MB. Raise lockstep.follow.max-slot-wal-size or CachedDatabase.maxSlotWalBytes");
+                    "The WAL limit of a replication slot must be at least 16 MB, but was " + bytes
+                            + " bytes. Raise lockstep.follow.max-slot-wal-size or CachedDatabase.maxSlotWalBytes");
         }
         maxSlotWalBytes = bytes;
     }
@@ -71,7 +71,8 @@ public final class ChangeLogSettings {
         List<Rule> selected = Rule.parseTables(text);
         if (areTablesInUse && !selected.equals(tables)) {
             throw new IllegalStateException(
-                    "A cache with follow=auto exists already. Choose the tables before creating the first");
+                    "A cache with follow=auto already exists. Set the followed tables before creating the first"
+                            + " such cache");
         }
         tables = selected;
     }

@@ -198,14 +198,14 @@ public final class FollowedCache {
         // Clears by a table(*) rule are routine, and are not logged. A missing proof and DDL are always logged, other
         // causes once.
         if (cause != ClearCause.TABLE && (count == 1 || cause == ClearCause.NO_PROOF || cause == ClearCause.DDL)) {
-            log.info("The cache {} was emptied by {}", name(), lastClear);
+            log.info("The cache {} was cleared by {}", name(), lastClear);
         }
     }
 
     synchronized void onFollowing() {
         isFollower = true;
         if (lastFailure != null) {
-            log.info("This process follows the log for the cache {} again", name());
+            log.info("This process has resumed following the change log for the cache {}", name());
         }
         lastFailure = null;
     }
@@ -215,7 +215,8 @@ public final class FollowedCache {
         isFollower = false;
         if (failure != null && !failure.equals(lastFailure)) {
             log.warn(
-                    "This process cannot follow the log for the cache {}. Unless another one does, its values expire after {} ms. {}",
+                    "This process cannot follow the change log for the cache {}. Unless another process does,"
+                            + " cached values expire after {} ms. {}",
                     name(),
                     bound.toMillis(),
                     failure);
@@ -225,7 +226,7 @@ public final class FollowedCache {
 
     /** Records that Redis rejected a follower's command. The status shows it for a while. */
     synchronized void onRedisError(String message) {
-        redisError = "Redis says: " + message;
+        redisError = "Redis returned:" + message;
         redisErrorAtNanos = nanoClock.getAsLong();
     }
 
@@ -243,12 +244,12 @@ public final class FollowedCache {
             // The status key expires one generation TTL after the proof, so its remaining TTL gives the proof's time.
             provenAtNanos = queriedAtNanos - TimeUnit.MILLISECONDS.toNanos(generationTtlMillis() - millisLeft);
             if (!isProven) {
-                log.debug("A log follower has caught up for the cache {}", name());
+                log.debug("A change log follower has caught up for the cache {}", name());
             }
             isProven = true;
         } else if (isProven && queriedAtNanos - provenAtNanos >= TimeUnit.MILLISECONDS.toNanos(generationTtlMillis())) {
             isProven = false;
-            onCleared(ClearCause.NO_PROOF, "no follower has kept up");
+            onCleared(ClearCause.NO_PROOF, "no change log follower has kept up");
         }
     }
 

@@ -158,7 +158,7 @@ final class Follower {
             clearAllCaches(gap);
             // An event that is unreadable before the first heartbeat is likely to end the next attempt too.
             if (!hasReceivedHeartbeat && !stopped && gap.clearCause() == ClearCause.NO_KEYS) {
-                failure = "The follower has stopped, since " + gap.getMessage();
+                failure = "The change log follower stopped because " + gap.getMessage();
             }
         } catch (OpenTransactionException e) {
             failure = e.getMessage();
@@ -224,8 +224,8 @@ final class Follower {
             if (pendingHeartbeats.values().stream()
                     .limit(1)
                     .anyMatch(heartbeat -> nanoClock.getAsLong() - heartbeat.startNanos > heartbeatTimeoutNanos)) {
-                throw new SQLException("The log is more than " + TimeUnit.NANOSECONDS.toSeconds(heartbeatTimeoutNanos)
-                        + " s behind, or silent");
+                throw new SQLException("The change log is lagging by more than "
+                        + TimeUnit.NANOSECONDS.toSeconds(heartbeatTimeoutNanos) + " s, or no events are arriving");
             }
         }
     }
@@ -241,8 +241,9 @@ final class Follower {
         ChangeLog.GateReply gateReply = changeLog.writeHeartbeat(token);
         if (!gateReply.server().equals(dependencies.gate().primaryServer())) {
             throw new SQLException(
-                    "The follower's connection leads to another database (" + gateReply.server()
-                            + ") than the cache's own. That passes after a restart or a switchover; otherwise check the follower's URL");
+                    "The change log follower is connected to a different database (" + gateReply.server()
+                            + ") than the cache. This is temporary after a restart or a switchover; otherwise check the"
+                            + " follower's URL");
         }
         GateState gate = GateState.parse(GateTable.stripServerTag(gateReply.state()));
         Map<EpochKey, Long> redisTimesMillis = new HashMap<>();

@@ -84,7 +84,7 @@ public final class FollowerSupervisor {
                 .repairing(RepairPolicy.IGNORE)
                 .within(redisTimeout);
         // False: replies keep their real replication IDs.
-        entries = new RedisEntries("the log follower", view, false);
+        entries = new RedisEntries("the change log follower", view, false);
         FollowerScripts scripts = new FollowerScripts(view, redis::isCluster, entries::reportIfPersistent);
         nanoClock = timeAndRandom.nanoClock();
         dependencies = new Follower.Dependencies(
@@ -112,8 +112,8 @@ public final class FollowerSupervisor {
                             ? existing.configDigest.equals(cache.configDigest)
                             : existing.name().equals(cache.name()))) {
                 if (!existing.configDigest.equals(cache.configDigest)) {
-                    throw new IllegalArgumentException("The cache " + cache.name() + " follows " + existing.rules
-                            + " already. Expected the same rules and the same bound, or another name");
+                    throw new IllegalArgumentException("The cache " + cache.name() + " already follows "
+                            + existing.rules + ". Use the same rules and staleness bound, or a different cache name");
                 }
                 return existing;
             }
@@ -135,17 +135,17 @@ public final class FollowerSupervisor {
 
     /** Checks that the change log is readable, that it belongs to the cache's database, and that Redis permits a follower's commands. */
     private void checkSetUp(FollowedCache cache) throws SQLException {
-        String errorPrefix = "The cache " + cache.name() + " cannot follow the database's log"
+        String errorPrefix = "The cache " + cache.name() + " cannot follow the database change log"
                 + (cache.isAuto() && !cache.rules.isEmpty() ? " for " + SettingNames.TABLES : "") + ". ";
         try (ChangeLog probeLog = dependencies.logs().newLog(Map.of(cache.name(), cache.rules), null)) {
             ChangeLog.CheckResult checked =
-                    probeLog.check(warning -> log.warn("The cache {} may get few hits: {}", cache.name(), warning));
+                    probeLog.check(warning -> log.warn("The cache {} may have a low hit rate: {}", cache.name(), warning));
             // The gate is the caches' state row. Reading it updates primaryServer(), the database server that the
             // caches use.
             dependencies.gate().readFresh();
             if (!checked.server().equals(dependencies.gate().primaryServer())) {
-                throw new SQLException("The follower's URL leads to another database (" + checked.server()
-                        + ") than the cache's own (" + dependencies.gate().primaryServer()
+                throw new SQLException("The change log follower's URL points to a different database ("
+                        + checked.server() + ") than the cache's (" + dependencies.gate().primaryServer()
                         + "). Expected the same database on the primary.");
             }
             if (cache.isAuto()) {
@@ -158,7 +158,7 @@ public final class FollowerSupervisor {
         } catch (SQLException e) {
             dependencies.gate().readFresh(); // throws if the cause is a database outage
             if (ChangeLogFactory.isLockTimeout(e)) {
-                throw new SQLTransientException(errorPrefix + "A table is locked for now: " + e.getMessage(), e);
+                throw new SQLTransientException(errorPrefix + "A table is temporarily locked: " + e.getMessage(), e);
             }
             boolean isAuthFailure = String.valueOf(e.getSQLState()).startsWith("28");
             throw new DatabaseException(
@@ -167,12 +167,12 @@ public final class FollowerSupervisor {
                     e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new SQLTransientException(errorPrefix + "Its check was interrupted", e);
+            throw new SQLTransientException(errorPrefix + "The setup check was interrupted", e);
         }
         String redisError = dependencies.scripts().findPermissionError(cache);
         if (redisError != null) {
-            throw new DatabaseException(errorPrefix + "Redis says: " + redisError
-                    + ". Its user needs +eval +get +set +del +time +pttl +pexpireat");
+            throw new DatabaseException(errorPrefix + "Redis returned: " + redisError
+                    + ". The Redis user needs +eval +get +set +del +time +pttl +pexpireat");
         }
     }
 
@@ -180,12 +180,13 @@ public final class FollowerSupervisor {
     private static void warnOfUnfollowedTables(@Nullable String error, FollowedSchema schema) {
         if (error != null) {
             log.warn(
-                    "follow=auto cannot follow all of {}. Values that read the others live at most the bound. {}",
+                    "follow=auto cannot follow all of {}. Values loaded from unfollowed tables expire within the"
+                            + " staleness bound. {}",
                     SettingNames.TABLES,
                     error);
         } else if (schema.relations().stream().allMatch(relation -> relation.table() == null)) {
             log.warn(
-                    "follow=auto follows no table, so all values live at most the bound. {}",
+                    "follow=auto follows no table, so all values expire within the staleness bound. {}",
                     SettingNames.TABLES_ADVICE);
         }
     }
@@ -213,7 +214,7 @@ public final class FollowerSupervisor {
                         FollowedSchema schema = readSchema(outdated.get(0));
                         outdated.forEach(cache -> cache.adopt(schema));
                     } catch (SQLException | RuntimeException e) {
-                        log.debug("The database's catalog cannot be read", e);
+                        log.debug("Cannot read the database catalog", e);
                     }
                 },
                 task -> newDaemon(task, "lockstep-catalog").start()); // a locked table must not delay the election
@@ -278,7 +279,7 @@ public final class FollowerSupervisor {
                     ? MIN_BACKOFF_NANOS
                     : Math.min(MAX_BACKOFF_NANOS, 2 * Math.max(backoffNanos, MIN_BACKOFF_NANOS));
             retryAtNanos = nowNanos + backoffNanos;
-            log.debug("The log follower has ended; retrying in {} ms", TimeUnit.NANOSECONDS.toMillis(backoffNanos));
+            log.debug("The change log follower stopped; retrying in {} ms", TimeUnit.NANOSECONDS.toMillis(backoffNanos));
             follower = null;
             if (!running.hasReceivedHeartbeat()) {
                 election.resign(); // another process may do better
@@ -307,7 +308,7 @@ public final class FollowerSupervisor {
             stopFollower();
             currentCaches.forEach(FollowedCache::onNotElected);
         } else if (follower == null && !closed) {
-            log.debug("Starting the log follower for {} caches", currentCaches.size());
+            log.debug("Starting the change log follower (caches: {})", currentCaches.size());
             follower = new Follower(dependencies, currentCaches, heartbeatIntervalNanos, wakeUp::release);
         }
     }
@@ -325,7 +326,7 @@ public final class FollowerSupervisor {
         Follower running = follower;
         follower = null;
         if (running != null) {
-            log.debug("Stopping the log follower");
+            log.debug("Stopping the change log follower");
             running.stop();
         }
     }

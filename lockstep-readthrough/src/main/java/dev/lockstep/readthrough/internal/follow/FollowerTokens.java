@@ -221,8 +221,9 @@ public final class FollowerTokens implements Tokens {
         if (!isInDefaultNamespace(entry) && !entry.readsDefaultSchema && unproven != null) {
             tokens.add(unproven);
             warnings.warnOnce(
-                    "Values of the cache {} under another prefix live at most the bound, since its rules do not say which tables that"
-                            + " prefix reads. Name their schema, as in public.product(id) or tenant_*.product(id)",
+                    "Values of the cache {} under another prefix expire within the staleness bound, since its"
+                            + " rules do not specify which tables that prefix reads. Qualify the tables with a schema, as"
+                            + " in public.product(id) or tenant_*.product(id)",
                     root);
         }
         return tokens;
@@ -233,7 +234,8 @@ public final class FollowerTokens implements Tokens {
         for (KeyRule rule : table.rules) {
             if (applies.test(rule)) {
                 warnings.warnOnce(
-                        "The cache {} has keys under the prefix {} that do not fit {}. Any change of that table evicts them",
+                        "The cache {} has keys under the prefix {} that do not match {}. Any change to that table"
+                                + " evicts them",
                         root,
                         prefix,
                         rule.text);

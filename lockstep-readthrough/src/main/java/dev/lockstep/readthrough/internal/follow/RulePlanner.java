@@ -80,10 +80,10 @@ final class RulePlanner implements Planner {
                         .toList();
                 parts.addAll(
                         applied.isEmpty()
-                                ? List.of("any change of " + table.get(0).rule().qualifiedTable())
+                                ? List.of("any change to " + table.get(0).rule().qualifiedTable())
                                 : applied);
             }
-            descriptions.put(method, "by its statements, follows " + String.join(" and ", parts));
+            descriptions.put(method, "based on its SQL statements, follows " + String.join(" and ", parts));
         });
         return descriptions;
     }
@@ -187,8 +187,8 @@ final class RulePlanner implements Planner {
                     isContradicted = true;
                     warn(
                             assumed.get(0).text(),
-                            "reads other rows than " + assumed.get(0).text()
-                                    + " names, so any change of that table evicts its values. Use follow=auto, or filter by the rule's columns");
+                            "reads rows not covered by " + assumed.get(0).text()
+                                    + ", so any change to that table evicts its values. Use follow=auto, or filter by the rule's columns");
                 }
                 if (chosen.isEmpty() && isComplete && matchOf(fitting, table.get(0), executions) == KeyMatch.CONFIRMS) {
                     chosen = fitting;
@@ -224,7 +224,7 @@ final class RulePlanner implements Planner {
                         warn(
                                 read.table(),
                                 "reads " + read.table()
-                                        + ", which no rule names. If that is a table, its changes evict nothing: add "
+                                        + ", which no follow rule covers. If that is a table, its changes evict nothing: add "
                                         + read.table() + "(*), or use follow=auto");
                     }
                 }

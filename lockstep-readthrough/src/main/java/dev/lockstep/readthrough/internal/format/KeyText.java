@@ -241,9 +241,9 @@ public record KeyText(String name, String fingerprint, boolean isNormalized) {
 
     private static IllegalArgumentException unsupportedKeyError(Object object) {
         return new IllegalArgumentException(
-                "A key, or a part of it, of type " + object.getClass().getName()
-                        + " has no text of its own, or lies more than " + MAX_DEPTH
-                        + " levels deep. Expected a key whose toString() says which one it is,"
-                        + " such as a number, a String, a UUID or a record of these");
+                "A cache key or key part of type " + object.getClass().getName()
+                        + " does not override toString(), or is nested more than " + MAX_DEPTH
+                        + " levels deep. Use a key whose toString() identifies it, such as a number, a String, a UUID"
+                        + " or a record of these");
     }
 }

@@ -60,7 +60,7 @@ public final class Payload {
                 && payload.substring(bodyStart(payload)).equals(encode(value, codec))) {
             return value;
         }
-        throw new IllegalArgumentException("The value of another key, or of other classes");
+        throw new IllegalArgumentException("The cached value belongs to a different key or different classes");
     }
 
     private static String fingerprint(String keyFingerprint, @Nullable Object value) {
@@ -117,7 +117,7 @@ public final class Payload {
             return null;
         }
         if (!payload.startsWith("=", bodyStart)) {
-            throw new IllegalArgumentException("Neither a value nor the absence of one");
+            throw new IllegalArgumentException("Invalid cache entry: neither a value nor an absence marker");
         }
         return codec.decode(payload.substring(bodyStart + 1).getBytes(StandardCharsets.ISO_8859_1));
     }

@@ -270,10 +270,10 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             reconnectRequested = true;
             lastRejectedServer = server;
             throw new DatabaseException(
-                    "This connection leads to another database (" + server + ") than the cache's own ("
+                    "This connection points to a different database (" + server + ") than the cache's ("
                             + primaryTracker.primaryServer()
-                            + "), so that readers would not see its locks. Expected the connection of the transaction that"
-                            + " changes the cached rows. Roll back, and pass that one.");
+                            + "), so readers would not see its locks. Roll back, and pass the connection of the"
+                            + " transaction that changes the cached rows.");
         }
     }
 
@@ -321,7 +321,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             }
             skipLockChecksUntilNanos = nanoClock.getAsLong() + TABLE_LOCKED_BACKOFF_NANOS;
             log.debug("The table lockstep_lock is locked, so caching is paused");
-            warnings.warnOnce("Values are not cached for now. {}", SqlErrors.oneLineMessage(e));
+            warnings.warnOnce("Caching is paused. {}", SqlErrors.oneLineMessage(e));
             return new BitSet();
         }
     }
@@ -332,8 +332,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         return update(snapshot -> {
             GateState closedState = GateDecision.closeSlots(snapshot.state(), slots, uniqueIds.get());
             if (!closedState.equals(snapshot.state()) && !warned.getAndSet(true)) {
-                log.warn("Redis cannot be reached, or refuses to delete: commits continue without it, and reads ask the"
-                        + " database until it is back");
+                log.warn("Redis is unreachable or rejects deletions: commits continue without Redis, and reads go to"
+                        + " the database until it recovers");
             }
             return closedState;
         });
@@ -361,7 +361,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             }
             if (nanoClock.getAsLong() - deadlineNanos > 0) {
                 throw new SQLTransientException(
-                        "The row of lockstep_gate cannot be changed: an open transaction holds it. Roll back, and try again");
+                        "Cannot update lockstep_gate: its row is locked by an open transaction. Roll back and retry");
             }
             LockSupport.parkNanos(FAST_POLL_NANOS); // others use the connection meanwhile
         }
@@ -425,10 +425,10 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         GateState next = GateDecision.nextState(snapshot, shards, nanoClock.getAsLong(), uniqueIds.get());
         if (!next.equals(snapshot.state())
                 && conflictDetector.recordAndDetectConflict(snapshot.state(), next, shards)) {
-            log.error("Another program keeps a cache of this database in another Redis, so both caches may"
-                    + " show old values. All processes whose caches use the same table lockstep_gate need"
-                    + " the same Redis; give the others tables of their own (another schema) if they cache"
-                    + " other rows");
+            log.error("Another application caches this database in a different Redis deployment, so both caches"
+                    + " may return stale values. All processes that share the table lockstep_gate must use the"
+                    + " same Redis. If the other application caches different rows, give it its own Lockstep"
+                    + " tables in another schema");
         }
         return leases.suspend(
                 leases.restore(next, leaseId -> snapshot.isLeaseSuspended(leaseId, nanoClock.getAsLong())));
@@ -456,8 +456,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         if (unsupportedReason != null) {
             // Replies of such an endpoint carry no replication ID that matches the gate, so none is a hit.
             warnings.warnOnce(
-                    "Never-older caches keep nothing, and read each value from the database. {} Make them"
-                            + " soon-equal, or use an endpoint that shows its replication.",
+                    "Never-older caches are bypassed: every value is read from the database. {} Make them"
+                            + " soon-equal, or use an endpoint that reports its replication state.",
                     Promise.describe(Map.of(Promise.DATABASE_CACHE, unsupportedReason)));
         }
         for (Shard shard : topology.shards()) {
@@ -495,7 +495,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             } catch (SQLException | RuntimeException e) {
                 if (!failed && !shutDown) {
                     log.warn(
-                            "The table lockstep_gate cannot be read, so reads bypass the cache, unless it has stale-if-error: {}",
+                            "Cannot read the table lockstep_gate, so reads bypass caches that do not have stale-if-error: {}",
                             e.getMessage());
                     pollFaster(); // the pool may have more connections that are dead, or lead to a demoted primary
                 }
@@ -524,7 +524,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             try {
                 update(snapshot -> leases.releaseAll(snapshot.state()));
             } catch (SQLException | RuntimeException e) {
-                log.debug("Writers still wait for near caches that are gone", e); // until the cache is made again
+                log.debug("Writers still wait for near caches that no longer exist", e); // until the cache is made again
             }
         }
         dedicatedConnection.close();

@@ -98,7 +98,7 @@ public final class MultiSchemaGate implements Gate {
     private BitSet freeLocksInSchema(String schema, BitSet lockIds) {
         try {
             if (!SAFE_SCHEMA_NAME.matcher(schema).matches()) {
-                throw new DatabaseException("Its name has unusual characters.");
+                throw new DatabaseException("The schema name contains unsupported characters.");
             }
             return delegate.freeLocksInSchema(schema, lockIds);
         } catch (DatabaseException e) {
@@ -106,8 +106,8 @@ public final class MultiSchemaGate implements Gate {
                 return lockIds; // no writer on this server can hold them
             }
             warnings.warnOnce(
-                    "The cache {} keeps nothing, since it cannot see the locks of a program in the schema {}: {}"
-                            + " If that program is gone, delete the key lockstep:cache:{}:schemas in Redis",
+                    "The cache {} is bypassed because it cannot see the locks of an application in the schema"
+                            + " {}: {} If that application no longer runs, delete the key lockstep:cache:{}:schemas in Redis",
                     keyspace,
                     schema,
                     SqlErrors.oneLineMessage(e),
@@ -162,9 +162,10 @@ public final class MultiSchemaGate implements Gate {
     private void warnOfOtherSchemas(Set<String> otherSchemas) {
         if (!otherSchemas.isEmpty()) {
             warnings.warnOnce(
-                    "Programs share the cache {}, but have the tables of Lockstep in different schemas: {} and {}. They replace"
-                            + " each other's values, and may show old ones from a near cache or after a fault of Redis. Let all use one schema's"
-                            + " tables, by CachedDatabase.of(redis, database, own), or give caches of different rows different names",
+                    "Applications share the cache {}, but have their Lockstep tables in different schemas: {}"
+                            + " and {}. They overwrite each other's values, and may return stale values from a near cache"
+                            + " or after a Redis failure. Use the same tables everywhere, with CachedDatabase.of(redis,"
+                            + " database, own), or give caches of different rows different names",
                     keyspace,
                     delegate.schema(),
                     otherSchemas);

@@ -112,7 +112,7 @@ public final class OutageDetector implements AutoCloseable {
                 CompletableFuture.supplyAsync(
                         isReachable::getAsBoolean,
                         task -> daemon(task, "lockstep-outage-probe").start()));
-        log.debug("The gate is overdue, so a probe connects to the database");
+        log.debug("The read of lockstep_gate is overdue; probing the database with a new connection");
         lastProbe = probe;
         return probe;
     }

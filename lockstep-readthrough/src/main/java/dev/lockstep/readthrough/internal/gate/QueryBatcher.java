@@ -56,7 +56,7 @@ final class QueryBatcher<Q, A extends @Nullable Object> {
             throw batch.failure;
         }
         if (!batch.completed) {
-            throw new IllegalStateException("An error has ended the thread that asked for this one, too");
+            throw new IllegalStateException("The thread that ran this batched query terminated with an error");
         }
         return batch.result;
     }

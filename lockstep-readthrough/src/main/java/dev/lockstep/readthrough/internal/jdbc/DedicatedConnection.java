@@ -93,7 +93,7 @@ public final class DedicatedConnection implements AutoCloseable {
                 throw closed
                         ? new SQLException("The CachedDatabase is closed")
                         : new SQLTransientConnectionException(
-                                "The cache has lost its own connection to the database, and waits for a new one. Roll back, and try again");
+                                "The cache's dedicated database connection was lost and is reconnecting. Roll back and retry");
             }
             return work.run(current);
         } catch (DatabaseException e) {
@@ -119,7 +119,7 @@ public final class DedicatedConnection implements AutoCloseable {
                         return;
                     }
                     throw new SQLTransientConnectionException(
-                            "The database does not answer on the cache's own connection. Roll back, and try again");
+                            "The database is not responding on the cache's dedicated connection. Roll back and retry");
                 } catch (InterruptedException e) {
                     interrupted = true;
                 }

@@ -84,8 +84,9 @@ public enum Dialect {
         Matcher number = VERSION.matcher(version);
         if (number.find() && Version.parse(number.group()).compareTo(Version.parse(minVersion)) < 0) {
             throw new DatabaseException(
-                    "This database is " + product + " " + version + ". Expected " + product + " " + minVersion
-                            + " or newer, whose locks can tell whether a writer is under way. Upgrade it, or read without this cache.");
+                    "Unsupported database version: " + product + " " + version + ". Expected " + product + " "
+                            + minVersion
+                            + " or newer, whose locks reveal writes in progress. Upgrade the database, or do not use this cache.");
         }
     }
 
@@ -93,10 +94,9 @@ public enum Dialect {
         String supported = Stream.of(values())
                 .map(dialect -> dialect.product + " " + dialect.minVersion)
                 .collect(Collectors.joining(", "));
-        return new DatabaseException("This database is " + productAndVersion
-                + ". Lockstep does not know whether its locks can keep a cache from being older than the"
-                + " database. Expected one of: " + supported
-                + ", or a newer one of these. Keep the cached tables in one of them, or read without this cache.");
+        return new DatabaseException("Unsupported database: " + productAndVersion
+                + ". Its locking is not known to prevent stale reads. Expected one of: " + supported
+                + ", or a newer version. Keep the cached tables in a supported database, or do not use this cache.");
     }
 
     /** An expression in SQL that is true on a server that accepts no writes, such as a replica. */

@@ -91,8 +91,9 @@ public final class GateTable {
                 && translated.isTableMissing())) {
             aliveTableDeniedIn = serverSession;
             warnings.warnOnce(
-                    "Emptying the table lockstep_alive does not reset the cache, since the database refuses its use: {} Drop"
-                            + " that table, and reset the cache by: update lockstep_gate set state = '', version = version + 1",
+                    "Truncating the table lockstep_alive does not reset the cache, since the database rejects"
+                            + " access to it: {} Drop that table, and reset the cache with: update lockstep_gate set state"
+                            + " = '', version = version + 1",
                     SqlErrors.oneLineMessage(error));
         }
     }
@@ -142,7 +143,7 @@ public final class GateTable {
             if (!row.next()) {
                 throw SqlErrors.rowsMissing(
                         dialect,
-                        "Table lockstep_gate has no row with the id 1. Expected the one that the migration puts there.");
+                        "Table lockstep_gate has no row with the id 1. Lockstep's migration inserts this row.");
             }
             String currentTag = currentServerTag(connection, row.getString(5), row.getString(4));
             if (row.getBoolean(3)) {
@@ -181,8 +182,8 @@ public final class GateTable {
         String query = dialect.startTimeQuery();
         String start = query == null ? "" : Sql.queryString(connection, query);
         if (query != null && start.isEmpty()) {
-            throw new DatabaseException("This server does not say when it started, so that a crash would go unnoticed."
-                    + " Expected an answer to: " + query + ". Use a cache that is soon-equal beside it.");
+            throw new DatabaseException("The database server does not report its start time, so a crash would go undetected."
+                    + " Expected a result from: " + query + ". Use a soon-equal cache with this server.");
         }
         return Digest.of(server + " " + start);
     }

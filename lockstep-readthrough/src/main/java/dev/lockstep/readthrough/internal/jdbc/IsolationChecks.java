@@ -13,9 +13,8 @@ public final class IsolationChecks {
     static void requireTransaction(Connection connection) throws SQLException {
         if (connection.getAutoCommit()) {
             throw new DatabaseException(
-                    "This connection is in autocommit, so that a lock would end with the statement that"
-                            + " takes it. Expected the connection of the transaction that writes. Begin one (setAutoCommit(false),"
-                            + " or @Transactional), and write and evict in it.");
+                    "This connection is in autocommit mode, so locks would be released after each statement."
+                            + " Begin a transaction (setAutoCommit(false) or @Transactional), and write and evict inside it.");
         }
     }
 
@@ -23,9 +22,9 @@ public final class IsolationChecks {
     static void requireAutocommit(Connection connection) throws SQLException {
         if (!connection.getAutoCommit()) {
             throw new DatabaseException(
-                    "This connection is in a transaction, " + isolationName(connection) + ", which may show"
-                            + " what was committed when it began, and keeps each lock until it ends. Expected a connection in"
-                            + " autocommit. Use one of its own, apart from the application's transactions.");
+                    "This connection is in a transaction, " + isolationName(connection)
+                            + ", which may read from an old snapshot and holds its locks until it ends. Use a separate"
+                            + " connection in autocommit mode, outside the application's transactions.");
         }
     }
 
@@ -44,9 +43,10 @@ public final class IsolationChecks {
     public static void requireLatestCommitted(Connection connection) throws SQLException {
         if (!readsLatestCommitted(connection)) {
             throw new DatabaseException(
-                    "This connection is " + isolationName(connection) + ": what it reads may be older than the last"
-                            + " commit, or not committed at all. Expected READ COMMITTED, or a higher isolation in autocommit, for"
-                            + " what others will be shown. Load on such a connection, or do not put this value into the cache.");
+                    "This connection is " + isolationName(connection)
+                            + ": it may read stale or uncommitted data. Cached values must be loaded at READ COMMITTED, or"
+                            + " at a higher isolation level in autocommit mode. Load on such a connection, or do not cache"
+                            + " this value.");
         }
     }
 
@@ -56,7 +56,7 @@ public final class IsolationChecks {
             case Connection.TRANSACTION_READ_COMMITTED -> "READ COMMITTED";
             case Connection.TRANSACTION_REPEATABLE_READ -> "REPEATABLE READ";
             case Connection.TRANSACTION_SERIALIZABLE -> "SERIALIZABLE";
-            default -> "of an isolation of its own";
+            default -> "at a vendor-specific isolation level";
         };
     }
 }

@@ -24,11 +24,9 @@ public final class SqlErrors {
         if (missing) {
             return new DatabaseException(
                     Reason.TABLE_MISSING,
-                    "A table of Lockstep is missing: " + oneLineMessage(error)
-                            + " Expected it where this connection looks for tables"
-                            + " without a schema's name. Run the migration for " + dialect + ", "
-                            + dialect.migrationFile()
-                            + " in the jar of lockstep-readthrough.",
+                    "A Lockstep table is missing: " + oneLineMessage(error)
+                            + " Expected it in the connection's default schema. Run the migration for " + dialect
+                            + ", " + dialect.migrationFile() + " in the jar of lockstep-readthrough.",
                     error);
         }
         boolean forbidden = switch (dialect) {
@@ -39,9 +37,8 @@ public final class SqlErrors {
         if (forbidden) {
             return new DatabaseException(
                     Reason.RIGHT_MISSING,
-                    "The user of this connection lacks a permission: " + oneLineMessage(error)
-                            + " Expected those that the last lines of " + dialect.migrationFile()
-                            + " name. Grant them.",
+                    "The database user lacks a permission: " + oneLineMessage(error)
+                            + " Grant the permissions listed at the end of " + dialect.migrationFile() + ".",
                     error);
         }
         boolean readOnly = switch (dialect) {
@@ -64,13 +61,13 @@ public final class SqlErrors {
     /** This connection leads to a copy of the database, which does not see the writers' locks. */
     static DatabaseException readOnlyError() {
         return new DatabaseException(
-                Reason.REPLICA, readOnlyMessage("the server says that it is a replica, or accepts no writes."));
+                Reason.REPLICA, readOnlyMessage("the server reports that it is a replica, or accepts no writes."));
     }
 
     private static String readOnlyMessage(String detail) {
-        return "This connection only reads: " + detail
-                + " Expected one to the server that accepts the writes, since locks and"
-                + " the newest commits are only there. Connect to that one, and not for reading only.";
+        return "This connection is read-only: " + detail
+                + " Locks and the latest commits are only visible on the primary. Use a read-write connection"
+                + " to the primary.";
     }
 
     /** In one line, with a full stop. */

@@ -131,7 +131,7 @@ public final class WriterLocks {
                 server = rows.getString(2);
             }
             if (missing > 0) {
-                throw missingRowsError(missing + " of the " + lockIds.cardinality() + " rows asked for");
+                throw missingRowsError(missing + " of the " + lockIds.cardinality() + " requested rows");
             }
             return new Acquisition(server, false);
         }
@@ -175,7 +175,7 @@ public final class WriterLocks {
             if (dialect.isMysql() && ChangeLogFactory.isLockTimeout(e)) {
                 throw new DatabaseException(
                         Reason.TABLE_LOCKED,
-                        "The table lockstep_lock is locked as a whole, for example by a backup.",
+                        "The entire table lockstep_lock is locked, for example by a backup.",
                         e);
             }
             throw SqlErrors.translate(dialect, e);
@@ -234,8 +234,8 @@ public final class WriterLocks {
             }
             throw new DatabaseException(
                     Reason.OTHER,
-                    "The database refuses the query that looks for the locks of writers: " + SqlErrors.oneLineMessage(e)
-                            + " Expected an answer, without which nothing can be kept. Let the connection pool's filters pass it.",
+                    "The database rejected the query that checks for write locks: " + SqlErrors.oneLineMessage(e)
+                            + " Nothing can be cached without this query. Allow it in the connection pool's SQL filters.",
                     e);
         }
     }
@@ -243,7 +243,7 @@ public final class WriterLocks {
     private DatabaseException missingRowsError(String missing) {
         return SqlErrors.rowsMissing(
                 dialect,
-                "Table lockstep_lock lacks " + missing + ". Expected the ids 0 to " + (COUNT - 1)
+                "Table lockstep_lock is missing " + missing + ". Expected the ids 0 to " + (COUNT - 1)
                         + ", each of which is a lock.");
     }
 }

@@ -58,7 +58,8 @@ final class BinlogConnection {
             throws SQLException, InterruptedException {
         SQLException failure = new WrongSetUpException(
                 "No host of " + login
-                        + " has the log of the server that answers queries there. Expected a URL with the primary's host and port, without a proxy.");
+                        + " serves the binlog of the server that handles its queries. Expected a URL with the"
+                        + " primary's host and port, without a proxy.");
         for (MysqlHost host : MysqlHost.allOf(login.url())) {
             BinaryLogClient client = new BinaryLogClient(
                     host.name(),
@@ -80,7 +81,7 @@ final class BinlogConnection {
     }
 
     private static SQLException describeFailure(MysqlHost host, Throwable cause) {
-        String message = "The follower cannot open the log at " + host + ": "
+        String message = "The change log follower cannot open the binlog at " + host + ": "
                 + (cause instanceof ServerException ? cause.getMessage() : cause);
         if (cause instanceof SSLException) {
             return new SQLInvalidAuthorizationSpecException(

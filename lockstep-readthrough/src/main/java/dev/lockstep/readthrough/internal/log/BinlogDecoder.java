@@ -126,7 +126,7 @@ final class BinlogDecoder extends EventDeserializer {
                     isDisconnect
                             ? cause
                             : new LogGapException(
-                                    ClearCause.NO_KEYS, "the log has an event that cannot be read: " + cause));
+                                    ClearCause.NO_KEYS, "the binlog contains an unreadable event: " + cause));
         } catch (IOException e) {
             onFailure.accept(e);
         }
@@ -155,7 +155,7 @@ final class BinlogDecoder extends EventDeserializer {
         } catch (RuntimeException e) {
             throw new IOException(
                     table.getTable()
-                            + " has a type of column that the binlog library does not know, such as COMPRESSED",
+                            + " has a column type that the binlog library does not support, such as COMPRESSED",
                     e);
         }
     }

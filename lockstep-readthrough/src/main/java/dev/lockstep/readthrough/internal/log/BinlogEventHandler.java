@@ -185,7 +185,7 @@ final class BinlogEventHandler {
         } else if (!IGNORED_EVENT_TYPES.contains(type.name())
                 && !EventType.isRowMutation(type)
                 && (event.<EventHeaderV4>getHeader().getFlags() & IGNORABLE_FLAG) == 0) {
-            throw new LogGapException(ClearCause.NO_KEYS, "the log has an event of the type " + type);
+            throw new LogGapException(ClearCause.NO_KEYS, "the binlog contains an event of type " + type);
         }
     }
 
@@ -209,7 +209,7 @@ final class BinlogEventHandler {
                         cache,
                         ClearCause.NO_KEYS,
                         table.getDatabase() + "." + table.getTable()
-                                + " is new, or the follower's user may not see it");
+                                + " is new, or the follower's user has no access to it");
             }
         });
     }
@@ -221,10 +221,11 @@ final class BinlogEventHandler {
             String word = StatementEffect.firstWord(sql);
             throw new LogGapException(
                     word.equals("TRUNCATE") ? ClearCause.TRUNCATE : ClearCause.DDL,
-                    word + " has the name of a followed table in its text");
+                    word + " mentions a followed table");
         }
         if (effect == StatementEffect.CHANGES_ROWS) {
-            String detail = "the log has the statement " + StatementEffect.firstWord(sql) + " instead of rows";
+            String detail = "the binlog contains the statement " + StatementEffect.firstWord(sql)
+                    + " instead of row events";
             cacheNames.forEach(cache -> buffer.addClear(cache, ClearCause.NO_KEYS, detail));
         }
     }
@@ -305,7 +306,8 @@ final class BinlogEventHandler {
                 : table.columnCount == dependency.columnCount();
         RowImage first = Objects.requireNonNullElse(before, after);
         if (!layoutMatches || !dependency.columns().stream().allMatch(column -> first.has(column.index()))) {
-            buffer.addClear(dependency.cache(), ClearCause.NO_KEYS, "the log lacks the key's column of " + table.name);
+            buffer.addClear(dependency.cache(), ClearCause.NO_KEYS, "the binlog is missing the key column of "
+                    + table.name);
             return;
         }
         for (RowImage row : before == null || after == null ? List.of(first) : List.of(before, after)) {

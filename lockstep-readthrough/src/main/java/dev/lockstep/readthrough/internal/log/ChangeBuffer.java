@@ -94,7 +94,8 @@ public final class ChangeBuffer {
         if (batch.transactionIds.size() < MAX_TRANSACTIONS) {
             batch.transactionIds.add(currentTransactionId);
         } else {
-            fail(new SQLException("The follower is more than " + MAX_TRANSACTIONS + " transactions behind"));
+            fail(new SQLException("The change log follower is lagging by more than " + MAX_TRANSACTIONS
+                    + " transactions"));
         }
         notifyAll();
     }
@@ -108,7 +109,7 @@ public final class ChangeBuffer {
         if (failure == null) {
             failure = error instanceof SQLException sqlError
                     ? sqlError
-                    : new SQLException("The log has ended: " + error, error);
+                    : new SQLException("The change log stream ended: " + error, error);
         }
         notifyAll();
     }

@@ -29,7 +29,7 @@ public record ChangeLogFactory(
         LongSupplier nanoClock,
         DoubleSupplier random) {
 
-    static final String GATE_ACCESS_PREFIX = "The follower cannot use the table ";
+    static final String GATE_ACCESS_PREFIX = "The change log follower cannot use the table ";
 
     private static final int ER_LOCK_WAIT_TIMEOUT = 1205;
 
@@ -67,7 +67,7 @@ public record ChangeLogFactory(
             Class.forName(type, false, ChangeLogFactory.class.getClassLoader());
         } catch (ClassNotFoundException e) {
             throw new WrongSetUpException(
-                    "The library that reads this database's log is missing. Add the dependency " + dependency);
+                    "The library that reads this database's change log is missing. Add the dependency " + dependency);
         }
     }
 
@@ -84,7 +84,7 @@ public record ChangeLogFactory(
     static ChangeLog.GateReply parseGateRow(Row row) throws SQLException {
         if (row.isTrue(2)) {
             throw new SQLException(
-                    "The follower's connection leads to a replica, or to a former primary. Expected the primary: "
+                    "The change log follower is connected to a replica or a former primary. Expected the primary: "
                             + SettingNames.URL_HINT);
         }
         return new ChangeLog.GateReply(row.text(0), row.text(1));

@@ -24,7 +24,7 @@ final class LogResources implements AutoCloseable {
         try {
             connection = login.connect(settings);
         } catch (SQLException e) {
-            String message = "The follower cannot connect to " + login + ": " + e.getMessage();
+            String message = "The change log follower cannot connect to " + login + ": " + e.getMessage();
             // 42501: no CONNECT privilege. 08004: PostgreSQL asks for a password, and there is none.
             boolean isRefusal = String.valueOf(e.getSQLState()).matches("28...|42501|08004")
                     || e.getErrorCode() == ER_HOST_NOT_PRIVILEGED;
@@ -62,7 +62,7 @@ final class LogResources implements AutoCloseable {
             }
         }
         close();
-        throw new SQLException("The log is closed");
+        throw new SQLException("The change log is closed");
     }
 
     static void startReader(Runnable reader) {

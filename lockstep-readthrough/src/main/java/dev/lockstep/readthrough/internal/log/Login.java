@@ -172,7 +172,7 @@ public record Login(
             return DriverManager.getDriver(address);
         } catch (SQLException e) {
             throw new SQLException(
-                    "No driver takes this URL. Expected one like jdbc:postgresql://HOST:PORT/DATABASE", e);
+                    "No JDBC driver accepts this URL. Expected a URL like jdbc:postgresql://HOST:PORT/DATABASE", e);
         }
     }
 

@@ -105,7 +105,7 @@ final class MysqlLog implements ChangeLog {
                 .forEach((setting, value) -> {
                     if (hasSetting(setting, value)) {
                         warnings.accept(setting + " is " + value
-                                + ", so the log hides the keys of some changes. Each of those empties the cache");
+                                + ", so the binlog omits the keys of some changes. Each such change clears the cache");
                     }
                 });
         return new CheckResult(
@@ -223,8 +223,8 @@ final class MysqlLog implements ChangeLog {
             setUp(problems).addMissingReplicationPrivilege(SetUpProblems.describe(e));
         }
         if (!isLogged.test(factory.gateSql().schema())) {
-            problems.add("binlog_do_db or binlog_ignore_db leaves the table "
-                    + factory.gateSql().table() + " out of the log");
+            problems.add("binlog_do_db or binlog_ignore_db excludes the table " + factory.gateSql().table()
+                    + " from the binlog");
         }
     }
 
@@ -354,7 +354,8 @@ final class MysqlLog implements ChangeLog {
                             + " where id = 2 and not " + factory.gateSql().refusesWritesExpression())
                     == 0) {
                 throw new SQLException(
-                        "The follower cannot write its row of lockstep_gate: the server is read-only, or the row is gone");
+                        "The change log follower cannot write its row of lockstep_gate: the server is read-only, or"
+                                + " the row was deleted");
             }
         }
     }

@@ -25,7 +25,7 @@ record MysqlSetUp(Map<String, String> variables, String account, ChangeLogFactor
     void checkServer() {
         Hosting hosting = Hosting.ofMysql(variables);
         if (!has("log_bin", "ON")) {
-            problems.add("The server writes no binary log"
+            problems.add("Binary logging is disabled on the server"
                     + (hosting == Hosting.RDS
                             ? ". On Amazon RDS, turn on automated backups: set the backup retention period to 1 day or more"
                             : ""));
@@ -40,12 +40,12 @@ record MysqlSetUp(Map<String, String> variables, String account, ChangeLogFactor
             problems.addSettings(hosting.settingsHeading, "binlog_format = ROW");
             if (hosting == Hosting.SELF_MANAGED && has("log_bin", "ON")) {
                 problems.add(
-                        "The SQL changes binlog_format without a restart, but open connections keep the old format",
+                        "The SQL below changes binlog_format without a restart, but open connections keep the old format",
                         "set global binlog_format = 'ROW'");
             }
         }
         if (has("binlog_order_commits", "OFF")) {
-            problems.add("binlog_order_commits is OFF, so a follower cannot tell when a commit is visible");
+            problems.add("binlog_order_commits is OFF, so the change log follower cannot tell when a commit is visible");
             if (hosting.isAmazon()) {
                 problems.addSettings(hosting.settingsHeading, "binlog_order_commits = 1");
             } else {
@@ -53,7 +53,7 @@ record MysqlSetUp(Map<String, String> variables, String account, ChangeLogFactor
             }
         }
         if (has("wsrep_on", "ON") && !has("log_slave_updates", "ON")) {
-            problems.add("The log lacks the changes of the other Galera nodes");
+            problems.add("The binlog does not include changes from the other Galera nodes");
             problems.addSettings(hosting.settingsHeading, "log_slave_updates");
         }
     }
@@ -61,7 +61,7 @@ record MysqlSetUp(Map<String, String> variables, String account, ChangeLogFactor
     /** @param detail the server's error, or what else shows it */
     void addMissingReplicationPrivilege(String detail) {
         if (!problems.hasSql(grantReplicationSql())) {
-            problems.add("The user " + account + " may not read the log (" + detail + ")", grantReplicationSql());
+            problems.add("The user " + account + " is not allowed to read the binlog (" + detail + ")", grantReplicationSql());
         }
     }
 
@@ -76,7 +76,8 @@ record MysqlSetUp(Map<String, String> variables, String account, ChangeLogFactor
     /** For an account that cannot log in, and whose privileges the application's account cannot see. */
     void grantAll() {
         problems.add(
-                "The SQL has all privileges of a follower. It assumes that the account " + account + " exists",
+                "The SQL below grants all privileges that the change log follower needs. It assumes that the"
+                        + " account " + account + " exists",
                 grantReplicationSql(),
                 grantGateSql());
     }

@@ -276,7 +276,7 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
                         }
                     });
             if (wildcardByTable.isEmpty()) {
-                result.problemsOf(rule).add(rule, "names no table that the user " + account + " may see");
+                result.problemsOf(rule).add(rule, "matches no table visible to the user " + account);
             }
             return wildcardByTable;
         }
@@ -298,8 +298,8 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
                 result.problemsOf(rule)
                         .add(
                                 rule,
-                                "needs the table " + missing + ". There is no such table, or the user " + account
-                                        + " may not see it",
+                                "needs the table " + missing + ". The table does not exist, or the user " + account
+                                        + " has no access to it",
                                 "grant select on " + missing.quoted() + " to " + account);
                 return null;
             }
@@ -312,13 +312,14 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
                 result.problemsOf(rule)
                         .add(
                                 rule,
-                                "names " + table + ", which is " + tableRow.text(2)
-                                        + ". Name the InnoDB tables that the values come from");
+                                "refers to " + table + ", which is " + tableRow.text(2)
+                                        + ". List the InnoDB tables that the values come from");
                 return null;
             }
             if (!isLogged.test(table.schema())) {
                 result.problemsOf(rule)
-                        .add(rule, "needs " + table + ", which binlog_do_db or binlog_ignore_db leaves out of the log");
+                        .add(rule, "needs " + table
+                                + ", which binlog_do_db or binlog_ignore_db excludes from the binlog");
             }
             return table;
         }

@@ -152,8 +152,8 @@ public final class MysqlTlsSettings {
                         : follower.url().startsWith("jdbc:mariadb:"),
                 Map.of());
         if (ofPool.mode().isAtLeast(Mode.REQUIRED) && !ofFollower.mode().isAtLeast(ofPool.mode())) {
-            return "The follower's URL has the TLS mode " + ofFollower.mode() + ", and the DataSource has "
-                    + ofPool.mode() + ". Add its TLS settings to that URL: " + SettingNames.URL_HINT;
+            return "The change log follower's URL has the TLS mode " + ofFollower.mode() + ", but the DataSource has "
+                    + ofPool.mode() + ". Add the DataSource's TLS settings to that URL: " + SettingNames.URL_HINT;
         }
         return Stream.of("socketFactory", "tlsSocketType")
                 .filter(plugin -> ofFollower.get(plugin) != null)

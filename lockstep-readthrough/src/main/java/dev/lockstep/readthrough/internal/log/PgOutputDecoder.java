@@ -40,7 +40,8 @@ final class PgOutputDecoder {
             }
             case 'C', 'O', 'Y' -> {} // a commit, an origin, a type
             default ->
-                throw new LogGapException(ClearCause.NO_KEYS, "the log has a message of the unknown type " + kind);
+                throw new LogGapException(ClearCause.NO_KEYS, "the WAL stream contains a message of unknown type "
+                        + kind);
         }
         return false;
     }
@@ -81,7 +82,7 @@ final class PgOutputDecoder {
                 buffer.addClear(
                         dependency.cache(),
                         ClearCause.NO_KEYS,
-                        "the log lacks the column " + String.join(" or ", dependency.columns()) + " of "
+                        "the WAL stream is missing the column " + String.join(" or ", dependency.columns()) + " of "
                                 + dependency.table());
             }
         }

@@ -145,8 +145,9 @@ final class PostgresLog implements ChangeLog {
         queries = new PostgresQueries(connection);
         if (queries().connection().getMetaData().getDatabaseMajorVersion() < 14) {
             throw new WrongSetUpException(
-                    "This is PostgreSQL " + queries().connection().getMetaData().getDatabaseProductVersion()
-                            + ". Expected 14 or later, whose log can carry a follower's marks.");
+                    "Unsupported PostgreSQL version "
+                            + queries().connection().getMetaData().getDatabaseProductVersion()
+                            + ": following the change log requires 14 or later, for logical decoding messages.");
         }
         new PostgresSetUp(queries(), factory, problems).checkServer();
         checkStandbys(problems);
@@ -158,8 +159,9 @@ final class PostgresLog implements ChangeLog {
                 .text(0);
         if (COUNTS_AS_STANDBY.matcher(names).find()) {
             problems.add(
-                    "synchronous_standby_names is '" + names + "', so a follower would count as a standby. List your"
-                            + " standbys there by their application_name");
+                    "synchronous_standby_names is '" + names
+                            + "', so the change log follower would count as a standby. List your standbys there by their"
+                            + " application_name");
         }
     }
 
@@ -197,7 +199,7 @@ final class PostgresLog implements ChangeLog {
         long startNanos = factory.nanoClock().getAsLong();
         await(() -> streaming || factory.nanoClock().getAsLong() - startNanos > REPORT_WAIT_AFTER_NANOS);
         if (!streaming) {
-            onWaiting.accept("The follower's new replication slot waits for open transactions that have written"
+            onWaiting.accept("The change log follower's new replication slot is waiting for open write transactions"
                     + describeOldestWriter());
         }
         await(() -> streaming, SLOT_TIMEOUT_NANOS);
@@ -223,8 +225,8 @@ final class PostgresLog implements ChangeLog {
                 throw e;
             }
             throw new SQLException(
-                    "The follower's connection takes no replication commands. Expected an address without a pooler: "
-                            + SettingNames.URL_HINT,
+                    "The change log follower's connection does not accept replication commands. Expected an"
+                            + " address without a pooler: " + SettingNames.URL_HINT,
                     e);
         }
     }
@@ -290,7 +292,7 @@ final class PostgresLog implements ChangeLog {
                     stream.forceUpdateStatus();
                 }
             }
-            buffer.fail(new SQLException("The server has ended the log"));
+            buffer.fail(new SQLException("The server ended the replication stream"));
         } catch (SQLException | RuntimeException | Error e) {
             buffer.fail(e);
         }
@@ -308,15 +310,15 @@ final class PostgresLog implements ChangeLog {
         boolean hadSlot = streaming;
         List<Row> slot = queries().queryAll(IS_SLOT_OVER_LIMIT, Long.toString(maxBytes), slotName);
         if (hadSlot && slot.isEmpty()) {
-            throw new SQLException("The server has closed the follower's replication connection");
+            throw new SQLException("The server closed the change log follower's replication connection");
         }
         if (!slot.isEmpty() && slot.get(0).isTrue(0)) {
             throw new OpenTransactionException(
-                    "The follower has given up its replication slot, which retained more than the limit of "
-                            + (maxBytes >> 20)
-                            + " MB of WAL. A slot cannot advance past an open transaction that has written"
+                    "The change log follower dropped its replication slot, which retained more than the limit of "
+                            + (maxBytes >> 20) + " MB of WAL. A slot cannot advance past an open write transaction"
                             + describeOldestWriter()
-                            + ". End long transactions, or raise lockstep.follow.max-slot-wal-size or CachedDatabase.maxSlotWalBytes");
+                            + ". End long transactions, or raise lockstep.follow.max-slot-wal-size or"
+                            + " CachedDatabase.maxSlotWalBytes");
         }
     }
 
@@ -409,8 +411,8 @@ final class PostgresLog implements ChangeLog {
 
     private static SQLException transactionTimeoutError() {
         return new OpenTransactionException(
-                "The follower has waited 30 s for a transaction that has written, and is still open or waits for a"
-                        + " standby. Look for it in pg_stat_activity and pg_prepared_xacts");
+                "The change log follower has waited 30 s for a write transaction that is still open or"
+                        + " waiting for a standby. Look for it in pg_stat_activity and pg_prepared_xacts");
     }
 
     @Override

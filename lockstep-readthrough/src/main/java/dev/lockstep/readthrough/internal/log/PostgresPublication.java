@@ -64,7 +64,7 @@ enum PostgresPublication {
     }
 
     void report(SetUpProblems problems) {
-        String wrongOptions = "The publication lockstep leaves out some kinds of change, or hides partitions";
+        String wrongOptions = "The publication lockstep does not publish all operations, or publishes via the partition root";
         switch (this) {
             case VALID -> {}
             case MISSING -> problems.add("The database has no publication lockstep", "create publication lockstep");
@@ -76,8 +76,9 @@ enum PostgresPublication {
             case TO_REPLACE ->
                 problems.add(
                         wrongOptions
-                                + ". It may include tables without a replica identity, which would refuse updates if it had all"
-                                + " kinds. So the SQL replaces it by one that has only the followed tables",
+                                + ". It may include tables without a replica identity, which would reject updates if all"
+                                + " operations were published. The SQL below therefore replaces it with a publication of only"
+                                + " the followed tables",
                         "drop publication lockstep",
                         "create publication lockstep");
         }

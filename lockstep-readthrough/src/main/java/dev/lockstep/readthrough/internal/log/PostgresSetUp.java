@@ -32,13 +32,15 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
               '0' in (current_setting('max_replication_slots'), current_setting('max_wal_senders'))
             from pg_settings where name = 'wal_level'""");
         if (!settings.text(0).equals("logical")) {
-            problems.add("wal_level is " + settings.text(0) + "; expected logical, which takes a restart of PostgreSQL"
+            problems.add("wal_level is " + settings.text(0)
+                    + "; expected logical, which requires a restart of PostgreSQL"
                     + (settings.isTrue(1) ? ". Change it on the server's command line, which overrides the SQL" : ""));
             change("wal_level = logical", "rds.logical_replication = 1");
         }
         if (settings.isTrue(2)) {
             problems.add(
-                    "max_replication_slots or max_wal_senders is 0; expected room for two followers, which takes a restart");
+                    "max_replication_slots or max_wal_senders is 0; expected capacity for two change log"
+                            + " followers, which requires a restart");
             change("max_replication_slots = 10", "max_replication_slots = 10");
             change("max_wal_senders = 10", "max_wal_senders = 10");
         }
@@ -71,11 +73,12 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
         Row role = role("");
         if (!role.isTrue(2)) {
             problems.add(
-                    "The user " + role.text(0) + " may not read the log (" + SetUpProblems.describe(failure) + ")",
+                    "The user " + role.text(0) + " is not allowed to read the change log ("
+                            + SetUpProblems.describe(failure) + ")",
                     grantReplicationSql(role));
         } else if (!TOO_MANY_CONNECTIONS.equals(failure.getSQLState())) { // as when many pods start at once
             problems.add(SetUpProblems.describe(failure)
-                    + ". Expected an address that takes connections for replication, without a pooler: "
+                    + ". Expected an address that accepts replication connections, without a pooler: "
                     + SettingNames.URL_HINT);
         }
     }
@@ -91,12 +94,13 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
         }
         if (!role.isTrue(1)) {
             problems.add(
-                    "There is no role " + name + ". Create it with LOGIN and its password, before you run the SQL");
+                    "The role " + name
+                            + " does not exist. Create it with LOGIN and its password, before you run the SQL");
         } else if (!role.isTrue(3)) {
             problems.addSql("grant connect on database " + role.text(5) + " to " + name);
         }
         if (!role.isTrue(2)) {
-            problems.add("The user " + name + " may not read the log", grantReplicationSql(role));
+            problems.add("The user " + name + " is not allowed to read the change log", grantReplicationSql(role));
         }
         if (!role.isTrue(4)) {
             grantGate(role);
@@ -107,8 +111,8 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
     private void addHostRule(Row role, SQLException refusal) throws SQLException {
         if (Hosting.ofPostgres(queries).isAmazon()) {
             problems.add(SetUpProblems.describe(refusal)
-                    + ". Amazon RDS says so if rds.force_ssl is on, and the connection has no TLS. Add sslmode=require: "
-                    + SettingNames.URL_HINT);
+                    + ". Amazon RDS returns this error if rds.force_ssl is on, and the connection has no TLS. Add"
+                    + " sslmode=require: " + SettingNames.URL_HINT);
             return;
         }
         Row own = queries.queryOne("select ssl from pg_stat_ssl where pid = pg_backend_pid()");

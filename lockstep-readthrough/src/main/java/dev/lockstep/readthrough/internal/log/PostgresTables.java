@@ -125,7 +125,7 @@ record PostgresTables(
             List<Table> tree = tables.tree(rule);
             if (tree.isEmpty()) {
                 result.problemsOf(rule)
-                        .add(rule, "names no table" + (rule.schema() == null ? " in the schemas " + schemas : ""));
+                        .add(rule, "matches no table" + (rule.schema() == null ? " in the schemas " + schemas : ""));
                 return;
             }
             Map<String, List<Column>> keyColumnsByOid = findKeyColumns(rule, tree);
@@ -179,8 +179,8 @@ record PostgresTables(
                     result.problems.warn(
                             rule,
                             "needs a replica identity that new partitions of " + table.name()
-                                    + " do not inherit. Set it, and publish"
-                                    + " the partition, in the migration that creates it. Until then values live only as long as the bound");
+                                    + " do not inherit. Set it, and publish the partition, in the migration that creates it. Until"
+                                    + " then values expire within the staleness bound");
                 }
                 return;
             }
@@ -188,9 +188,9 @@ record PostgresTables(
             if (!table.isLogged()) {
                 problems.add(
                         rule,
-                        "names " + table.name()
-                                + ", which is a view, or a foreign or unlogged table, and so is not in the"
-                                + " log. Name the ordinary tables that the values come from");
+                        "refers to " + table.name()
+                                + ", which is a view, or a foreign or unlogged table, and so is not in the change log. List"
+                                + " the ordinary tables that the values come from");
                 return;
             }
             if (table.publishedRows().equals("filtered") && !publication.lacks(table)) {
@@ -226,7 +226,8 @@ record PostgresTables(
                                     + columns.stream().map(Column::name).collect(Collectors.joining(" and ")));
             if (table.hasUnpublishedIdentity()) {
                 requirement +=
-                        ", without a generated column. PostgreSQL refuses updates of a published table with the present one";
+                        ", without a generated column. PostgreSQL rejects updates of a published table with the"
+                                + " current replica identity";
             }
             if (table.hasColumnList()) { // with a full identity, updates would fail
                 problems.add(
@@ -237,7 +238,8 @@ record PostgresTables(
             if (!table.hasGeneratedColumns()) {
                 problems.add(rule, requirement, "alter table " + table.name() + " replica identity full");
                 problems.add(
-                        "From PostgreSQL 18 on, a table with a full identity refuses updates once it gets a generated column. A unique index as its identity avoids that");
+                        "From PostgreSQL 18 on, a table with REPLICA IDENTITY FULL rejects updates once it gets a"
+                                + " generated column. A unique index as its identity avoids that");
                 return true;
             }
             List<String> sql = catalog.identityIndexSql(table, columns, tables.keyColumnsOfAllRules(table));

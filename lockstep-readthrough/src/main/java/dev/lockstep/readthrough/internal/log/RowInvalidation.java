@@ -18,7 +18,7 @@ record RowInvalidation(String cache, String ruleTable, RowNamer namer, String wi
             buffer.addClear(
                     cache,
                     ClearCause.NO_KEYS,
-                    "a key of " + ruleTable + " may have spellings that Lockstep does not know");
+                    "a key of " + ruleTable + " may have equivalent spellings that Lockstep cannot enumerate");
         } else {
             buffer.addTable(cache, ruleTable);
             names.forEach(name -> buffer.addKey(cache, name));

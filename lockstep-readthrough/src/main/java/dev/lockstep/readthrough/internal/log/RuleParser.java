@@ -64,8 +64,9 @@ final class RuleParser {
         if (rule.variables().contains(SqlIdentifier.WILDCARD)
                 && (!rule.isPattern() || key.toString().equals("*"))) {
             throw new IllegalArgumentException(
-                    "The rule " + rule + " has * in its key. Expected that only beside a column, in a rule"
-                            + " for a pattern, where it stands for the matched name: tenant_*.product(*, id)");
+                    "Invalid follow rule " + rule
+                            + ": * can be part of a key only together with a column, in a rule for a table pattern, where"
+                            + " it stands for the matched name: tenant_*.product(*, id)");
         }
         return rule;
     }
@@ -106,13 +107,14 @@ final class RuleParser {
     private String expect(String regex) {
         String token = accept(regex);
         if (token == null && isTableList) {
-            throw new IllegalArgumentException("The tables to follow cannot be read at '" + text.substring(ruleStart)
-                    + "'. Expected table, schema.table, prefix_* or table(column), and commas between several");
+            throw new IllegalArgumentException("Cannot parse the list of followed tables at '"
+                    + text.substring(ruleStart)
+                    + "'. Expected table, schema.table, prefix_* or table(column), separated by commas");
         }
         if (token == null) {
-            throw new IllegalArgumentException("The rule to follow cannot be read at '" + text.substring(ruleStart)
-                    + "'. Expected table(column) or table(*), and commas between several, or auto alone. For other keys, write"
-                    + " table(column, column) or table('text' + column)");
+            throw new IllegalArgumentException("Cannot parse the follow rule at '" + text.substring(ruleStart)
+                    + "'. Expected table(column) or table(*), separated by commas, or auto alone. For other keys,"
+                    + " write table(column, column) or table('text' + column)");
         }
         return token;
     }

@@ -70,12 +70,12 @@ final class RuleResolution {
         problemsOf(rule)
                 .add(
                         rule,
-                        "names no column by " + missing + ". The table has " + names
+                        "refers to the unknown column " + missing + ". The table has " + names
                                 + ". Write columns as in SQL, and fixed text in single quotes");
     }
 
     void warnOfTableWithoutColumn(Rule rule, String table) {
-        problems.warn(rule, "also matches " + table + ", which lacks its columns. Each change there empties the cache");
+        problems.warn(rule, "also matches " + table + ", which lacks its columns. Each change there clears the cache");
     }
 
     /**
@@ -111,7 +111,7 @@ final class RuleResolution {
                 problemsOf(rule)
                         .add(
                                 rule,
-                                "names a column that cannot be a key, since it is generated, and not in the log. Write "
+                                "uses a column that cannot be a key, since it is generated, and not in the change log. Write "
                                         + rule.qualifiedTable() + "(*)");
                 return KeyKind.OPAQUE;
             }
@@ -121,7 +121,7 @@ final class RuleResolution {
         if (kind == KeyKind.OPAQUE) {
             problems.warn(
                     rule,
-                    "cannot tell rows apart by " + inEachTable.get(0).name + ", which is "
+                    "cannot distinguish rows by " + inEachTable.get(0).name + ", which is "
                             + inEachTable.stream().map(Column::type).distinct().collect(Collectors.joining(" and "))
                             + ". A change evicts the keys of all its values");
         }

@@ -110,7 +110,7 @@ record ServerCertificateCheck(
 
     @Override
     public void checkClientTrusted(X509Certificate[] chain, String authType) throws CertificateException {
-        throw new CertificateException("This side is the client");
+        throw new CertificateException("Client certificates are not verified by this trust manager");
     }
 
     @Override

@@ -111,7 +111,7 @@ final class SetUpProblems {
      * of all caches by these lines.
      */
     String toReport(SetUpContext setUpContext) {
-        return "The set-up is incomplete.\n"
+        return "The database setup is incomplete.\n"
                 + messages.stream().map(message -> "- " + message + ".\n").collect(Collectors.joining())
                 + settingsBlocks()
                 + block("Run this as an administrator of " + setUpContext.address() + ":", statements());

@@ -5,7 +5,7 @@ public final class SettingNames {
 
     public static final String TABLES = "lockstep.follow.tables or CachedDatabase.followTables";
     public static final String TABLES_ADVICE =
-            "Name your tables, or * for all, in " + TABLES + ", and the start prints the SQL that they need";
+            "List your tables, or * for all, in " + TABLES + "; the required SQL is then printed at startup";
     public static final String URL_HINT = "see lockstep.follow.url, or CachedDatabase.followAs";
     public static final String LOGIN_HINT =
             "Check its user and password: lockstep.follow.username and .password, or CachedDatabase.followAs";

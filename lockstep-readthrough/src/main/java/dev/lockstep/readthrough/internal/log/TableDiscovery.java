@@ -164,7 +164,7 @@ public final class TableDiscovery {
         if (!table.isSafeToPublish() && !table.takesFullIdentity()) {
             return selection.isEmpty()
                     ? SettingNames.TABLES_ADVICE
-                    : listIt + ", and the next start prints the SQL that publishes it safely";
+                    : listIt + ", and the SQL to publish it safely is printed at the next startup";
         }
         return (selection.isEmpty() ? "Run: " : listIt + ", and run: ")
                 + (table.isSafeToPublish() ? "" : "alter table " + table.quotedName() + " replica identity full; ")
@@ -184,7 +184,7 @@ public final class TableDiscovery {
                     sql.isEmpty()
                             ? unfollowed(
                                     view,
-                                    "is a view whose definition the follower's user may not see. Grant it SHOW VIEW")
+                                    "is a view whose definition the follower's user cannot read. Grant it SHOW VIEW")
                             : new Relation(
                                     fold(view.schema()), fold(view.name()), null, SqlScanner.scan(sql, isMysql), null));
         }
@@ -205,7 +205,7 @@ public final class TableDiscovery {
             return unfollowed(table, "cannot be followed. " + error);
         }
         if (table.hasRowPolicy()) {
-            return unfollowed(table, "has row security, whose policies may depend on anything. Follow it by a rule");
+            return unfollowed(table, "has row-level security, whose policies may depend on anything. Follow it with an explicit rule");
         }
         List<KeyColumn> keys = new ArrayList<>();
         for (SqlIdentifier column : columns) {

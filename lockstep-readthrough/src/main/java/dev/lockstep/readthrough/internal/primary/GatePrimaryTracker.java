@@ -92,7 +92,7 @@ public final class GatePrimaryTracker extends PrimaryTracker {
                 }
                 throw new DatabaseException(
                         Reason.REPLICA,
-                        "This connection leads to a former primary (" + rowServer + ") that still takes writes.");
+                        "This connection points to a former primary (" + rowServer + ") that still accepts writes.");
             }
             tagByServer.remove(rowServer);
         }

@@ -162,8 +162,9 @@ public final class PrimaryVerifier {
     boolean allReadsReachPrimary() {
         if (readWriteSplit) {
             warnings.warnOnce(
-                    "A proxy sends reads of this database to replicas, so a value is not kept if Lockstep does not see the connection"
-                            + " of its load. Let the proxy send this application's reads to the primary, and restart the application");
+                    "A proxy sends reads of this database to replicas, so a value is not cached if Lockstep"
+                            + " cannot see the connection that loaded it. Configure the proxy to send this application's"
+                            + " reads to the primary, and restart the application");
         }
         return !readWriteSplit && !tracker.areReplicaConnectionsSuspected();
     }

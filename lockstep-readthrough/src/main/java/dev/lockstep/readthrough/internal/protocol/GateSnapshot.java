@@ -143,7 +143,7 @@ public record GateSnapshot(GateState state, long version, long queriedAtNanos, M
     long knownSinceNanos(SlotEpoch epoch) {
         Long sinceNanos = firstSeenNanosById.get(epoch.epochId());
         if (sinceNanos == null) {
-            throw new IllegalArgumentException("Not a statement of this gate: " + epoch);
+            throw new IllegalArgumentException("Unexpected statement for lockstep_gate: " + epoch);
         }
         return sinceNanos;
     }

@@ -89,9 +89,9 @@ public record GateState(List<SlotEpoch> epochs, List<NearLease> leases) {
             // Reject a malformed range (-1), ranges out of order or bounds, and a first range that does not start at
             // slot 0.
             if (firstSlot < minFirstSlot || firstSlot > SlotRange.ALL.last() || (minFirstSlot == 0 && firstSlot > 0)) {
-                throw new IllegalArgumentException("The state of lockstep_gate cannot be read at \"" + part
-                        + "\". Set it to '' and add 1 to its version: the cache starts empty, and"
-                        + " shows nothing old.");
+                throw new IllegalArgumentException("Cannot parse lockstep_gate.state at \"" + part
+                        + "\". Set state to '' and increment version: the cache then starts empty and returns no stale"
+                        + " values.");
             }
             epochs.add(new SlotEpoch(firstSlot, fields[1], fields[2]));
             minFirstSlot = firstSlot + 1;

@@ -109,9 +109,10 @@ public final class LegacyKeyGuard {
 
     static void warnOfBypass(Warnings warnings, Keyspace keyspace) {
         warnings.warnOnce(
-                "Keys of the cache {} with sets, maps or decimals bypass it, since processes of Lockstep's first release may use its"
-                        + " tables, and know these keys by other names. Once all of them are gone, drop the table lockstep_alive if the"
-                        + " database is MySQL or MariaDB, and run: update lockstep_gate set state = '', version = version + 1",
+                "Keys of the cache {} that contain sets, maps or decimals are not cached, since processes"
+                        + " running the first Lockstep version may share its tables and encode these keys differently."
+                        + " Once all of them are upgraded, drop the table lockstep_alive if the database is MySQL or"
+                        + " MariaDB, and run: update lockstep_gate set state = '', version = version + 1",
                 keyspace);
     }
 }

@@ -38,8 +38,8 @@ final class ReadCostMonitor {
         if (spec.mayBypass()
                 && bypass.recordRead(redisKey.key(), startNanos, nanoClock.getAsLong(), missed, loadNanos)) {
             warnings.warnOnce(
-                    "A key of the cache {} is changed or missed so often that the database"
-                            + " answers sooner. Such keys bypass the cache while that lasts",
+                    "A key of the cache {} changes or misses so often that querying the database is faster. Such"
+                            + " keys bypass the cache temporarily",
                     keyspace);
         }
     }
@@ -51,8 +51,8 @@ final class ReadCostMonitor {
             return false;
         }
         warnings.warnOnce(
-                "A value of the cache {} took {} ms to load, and is not kept: longestLoad is {} ms. Raise it, or make the"
-                        + " load quicker",
+                "A value of the cache {} took {} ms to load and was not cached: longestLoad is {} ms. Raise"
+                        + " longestLoad, or speed up the load",
                 keyspace,
                 loadMillis,
                 spec.maxLoadMillis());
@@ -76,8 +76,9 @@ final class ReadCostMonitor {
     void onWaitTimeout() {
         if (spec.maxWaitNanos() > 0) {
             warnings.warnOnce(
-                    "A read of the cache {} waited {} ms for another caller's load, and now loads by itself. If loads take"
-                            + " longer than that, raise waitForOthers in the CacheSpec. With Spring, no action is needed",
+                    "A read of the cache {} waited {} ms for another caller's load, and is now loading the value"
+                            + " itself. If loads take longer than that, raise waitForOthers in the CacheSpec. With Spring,"
+                            + " no action is needed",
                     keyspace,
                     TimeUnit.NANOSECONDS.toMillis(spec.maxWaitNanos()));
         }

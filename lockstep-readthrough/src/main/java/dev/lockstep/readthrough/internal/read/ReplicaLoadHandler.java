@@ -111,10 +111,11 @@ public final class ReplicaLoadHandler {
         if (neverOlder && !isAllowed) {
             throw new DatabaseException(
                     DatabaseException.Reason.REPLICA,
-                    "The connections of the cache " + cacheName + " lead to a replica or a former primary ("
+                    "The connections of the cache " + cacheName + " point to a replica or a former primary ("
                             + origin.server()
-                            + "), which may have old values. Expected the primary. During a switchover, try again. Otherwise let"
-                            + " the DataSource lead to a server that takes writes, or accept old values by CacheSpec.replicas(true).");
+                            + "), which may have stale data. Expected the primary. During a switchover, try again."
+                            + " Otherwise point the DataSource at the primary, or accept stale values with"
+                            + " CacheSpec.replicas(true).");
         }
         if (isAllowed) {
             replicaLoadCount.increment();
@@ -123,8 +124,9 @@ public final class ReplicaLoadHandler {
         if (autoDetectsReplicas() && !everHadPrimary && tryEnterReplicaMode()) {
             replicaLoadCount.increment();
             warnings.warnOnce(
-                    "The cache {} keeps what a replica ({}) answers, since its DataSource has never led to a primary. If the replica"
-                            + " lags, an old value stays until it expires. Say whether you want this by CacheSpec.replicas",
+                    "The cache {} stores values read from a replica ({}), because its DataSource has never"
+                            + " connected to a primary. If the replica lags, stale values remain until they expire. Allow"
+                            + " or forbid this explicitly with CacheSpec.replicas",
                     cacheName,
                     origin.server());
             return true;
@@ -146,9 +148,9 @@ public final class ReplicaLoadHandler {
     public void onUncachedReplicaLoad() {
         replicaLoadCount.increment();
         warnings.warnOnce(
-                "A replica or a former primary has answered a load of the cache {}. Its caller got a value that may be old, and the"
-                        + " cache did not keep it. To avoid this, let the method, its caller's transaction and any proxy use the"
-                        + " primary. The meter lockstep.readthrough.replica.answers counts such loads",
+                "A replica or a former primary served a load of the cache {}. The value may be stale; it was"
+                        + " returned but not cached. To avoid this, make the method, its caller's transaction and any"
+                        + " proxy use the primary. The meter lockstep.readthrough.replica.answers counts such loads",
                 cacheName);
     }
 }

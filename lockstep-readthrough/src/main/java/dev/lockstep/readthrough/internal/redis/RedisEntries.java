@@ -286,7 +286,7 @@ public final class RedisEntries {
         lastPersistentError.set(error);
         if (loggedErrorCodes.add(errorCode)) {
             log.warn(
-                    "Redis refuses a command of {}, so more reads go to the database: {}{}",
+                    "Redis rejected a command of {}, so more reads go to the database: {}{}",
                     description,
                     error,
                     errorCode.equals("NOPERM") ? ". The user needs +get +set +del +eval" : "");

@@ -276,6 +276,6 @@ final class FromClause {
     }
 
     private static UnsupportedSqlException unknownSyntax() {
-        return new UnsupportedSqlException("has an unknown form of FROM");
+        return new UnsupportedSqlException("has an unsupported FROM clause");
     }
 }

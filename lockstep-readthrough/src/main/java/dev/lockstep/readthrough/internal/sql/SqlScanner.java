@@ -128,7 +128,7 @@ public final class SqlScanner {
             }
             Token body = at(tokens, i++);
             if (!name.isName() || !hasAs || !body.is("(")) {
-                throw new UnsupportedSqlException("has an unknown form of WITH");
+                throw new UnsupportedSqlException("has an unsupported WITH clause");
             }
             if (isRecursive) {
                 commonTables.add(name.name());

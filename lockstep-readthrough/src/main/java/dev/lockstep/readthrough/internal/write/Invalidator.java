@@ -181,8 +181,8 @@ public final class Invalidator {
         }
         if (suspended) {
             log.info(
-                    "A thread evicts from the cache {} in a loop without a transaction. Its near caches are suspended for {} s in all"
-                            + " applications, which read from Redis meanwhile",
+                    "A thread is evicting from the cache {} in a loop without a transaction. Its near caches are"
+                            + " suspended for {} s in all applications, which read from Redis in the meantime",
                     keyspace,
                     NearLease.SUSPENSION_DURATION.toSeconds());
         }
@@ -202,9 +202,9 @@ public final class Invalidator {
 
     private void warnOfNoWrite() {
         warnings.warnOnce(
-                "A transaction that has written nothing so far evicts from the cache {}. That is harmless if no row has changed. If"
-                        + " the rows were committed before, readers may have got old values: evict, or call changing(), in the"
-                        + " transaction that changes them",
+                "An eviction from the cache {} ran in a transaction that has not written anything yet. This"
+                        + " is harmless if no row has changed. If the rows were committed earlier, readers may have"
+                        + " seen stale values: evict, or call changing(), in the transaction that changes them",
                 keyspace);
     }
 

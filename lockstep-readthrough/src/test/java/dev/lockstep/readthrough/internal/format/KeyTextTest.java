@@ -80,7 +80,7 @@ class KeyTextTest {
 
     @Test
     void aPartThatCannotBeSpelledOutIsRefused() {
-        assertThatThrownBy(() -> KeyText.of(new Key(1, new Object()))).hasMessageContaining("has no text of its own");
+        assertThatThrownBy(() -> KeyText.of(new Key(1, new Object()))).hasMessageContaining("does not override toString()");
     }
 
     @Test

@@ -34,7 +34,7 @@ class PayloadTest {
 
         assertThat(Payload.refreshAtMillis(marked)).isEqualTo(18);
         assertThat(Payload.decodeVerified(marked, "key", TEXT)).isEqualTo("a~b");
-        assertThatThrownBy(() -> Payload.decodeVerified(marked, "other", TEXT)).hasMessageContaining("another key");
+        assertThatThrownBy(() -> Payload.decodeVerified(marked, "other", TEXT)).hasMessageContaining("a different key");
     }
 
     @Test

@@ -94,7 +94,7 @@ class DatabaseGateIT {
             holder.setAutoCommit(false);
             holder.createStatement().execute("select state from lockstep_gate for update");
 
-            assertThatThrownBy(() -> gate.closeSlots(List.of(5))).hasMessageContaining("an open transaction holds it");
+            assertThatThrownBy(() -> gate.closeSlots(List.of(5))).hasMessageContaining("locked by an open transaction");
 
             assertThat(log.events())
                     .filteredOn(event -> event.getThreadName().equals(writer))

@@ -39,7 +39,7 @@ class DialectTest {
     void anOldOneIsRefused(String product, String version, String expected) {
         assertThatThrownBy(() -> Dialect.forProduct(product, version))
                 .isInstanceOf(DatabaseException.class)
-                .hasMessageContainingAll("This database is " + product + " " + version, expected, "Upgrade it");
+                .hasMessageContainingAll("Unsupported database version: " + product + " " + version, expected, "Upgrade the database");
     }
 
     @ParameterizedTest
@@ -53,9 +53,9 @@ class DialectTest {
         assertThatThrownBy(() -> Dialect.forProduct(product, version))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContainingAll(
-                        "This database is " + product + " " + version,
+                        "Unsupported database: " + product + " " + version,
                         "PostgreSQL 9.5, MySQL 8.0.1, MariaDB 10.6, H2 2.4.240",
-                        "Keep the cached tables in one of them");
+                        "Keep the cached tables in a supported database");
     }
 
     /** Tools cut scripts at semicolons, and some take the quotes of comments for those of texts. */

@@ -136,7 +136,7 @@ class GateTableIT {
         assertThatThrownBy(() -> gate.read(own))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContainingAll(
-                        "REPEATABLE READ", "may show what was committed when it began", "Expected", "Use");
+                        "REPEATABLE READ", "may read from an old snapshot", "in autocommit mode", "Use");
         assertThatThrownBy(() -> gate.compareAndSet(own, seen, "open 17")).isInstanceOf(DatabaseException.class);
     }
 
@@ -169,7 +169,7 @@ class GateTableIT {
         }
         assertThatThrownBy(() -> gate.compareAndSet(own, seen, "open 17"))
                 .isInstanceOf(DatabaseException.class)
-                .hasMessageContainingAll("only reads", "Expected one to the server that accepts the writes", "Connect");
+                .hasMessageContainingAll("is read-only", "only visible on the primary", "Use a read-write connection");
         assertThat(gate.read(own)).isEqualTo(seen);
     }
 
@@ -186,7 +186,7 @@ class GateTableIT {
         try (Connection app = database.openAs(user)) {
             assertThatThrownBy(() -> gate.read(app))
                     .isInstanceOf(DatabaseException.class)
-                    .hasMessageContainingAll("lacks a permission", "Grant them", database.kind.migrationFile());
+                    .hasMessageContainingAll("lacks a permission", "Grant the permissions", database.kind.migrationFile());
             for (String line : database.kind.migration().split("\n", -1)) {
                 if (line.startsWith("-- grant ")) {
                     database.run(line.substring(3).replace("...", whom));
@@ -206,7 +206,7 @@ class GateTableIT {
             if (database.kind == Dialect.MYSQL) { // the others ask without it
                 database.run("revoke update on lockstep_lock from " + whom);
                 assertThatThrownBy(() -> locks.verifyTable(app))
-                        .hasMessageContainingAll("lacks a permission", "Grant them", database.kind.migrationFile());
+                        .hasMessageContainingAll("lacks a permission", "Grant the permissions", database.kind.migrationFile());
             }
         } finally {
             if (database.kind == Dialect.POSTGRESQL) {

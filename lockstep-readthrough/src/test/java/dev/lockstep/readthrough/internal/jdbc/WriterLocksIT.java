@@ -126,7 +126,7 @@ class WriterLocksIT {
     void aWriterNeedsATransaction() {
         assertThatThrownBy(() -> locks.acquire(reader, locks(7)))
                 .isInstanceOf(DatabaseException.class)
-                .hasMessageContainingAll("in autocommit", "Expected the connection of the transaction", "Begin one");
+                .hasMessageContainingAll("in autocommit", "locks would be released", "Begin a transaction");
     }
 
     @Test
@@ -134,7 +134,7 @@ class WriterLocksIT {
         writer.setTransactionIsolation(Connection.TRANSACTION_REPEATABLE_READ);
         assertThatThrownBy(() -> locks.findFree(writer, locks(7)))
                 .isInstanceOf(DatabaseException.class)
-                .hasMessageContainingAll("in a transaction, REPEATABLE READ", "Expected a connection in autocommit");
+                .hasMessageContainingAll("in a transaction, REPEATABLE READ", "Use a separate connection in autocommit");
     }
 
     @Test
@@ -145,10 +145,10 @@ class WriterLocksIT {
         assertThatThrownBy(() -> locks.acquire(writer, locks(6, 7)))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContainingAll(
-                        "lacks 1 of the 2 rows asked for", "Expected the ids 0 to 1023", "Run the migration");
+                        "is missing 1 of the 2 requested rows", "Expected the ids 0 to 1023", "Run the migration");
         assertThatThrownBy(() -> locks.verifyTable(reader))
                 .isInstanceOf(DatabaseException.class)
-                .hasMessageContaining("lacks 2 of 1024 rows");
+                .hasMessageContaining("is missing 2 of 1024 rows");
         writer.rollback();
         database.migrate();
         locks.verifyTable(reader);
@@ -187,7 +187,7 @@ class WriterLocksIT {
         writer.setTransactionIsolation(Connection.TRANSACTION_REPEATABLE_READ);
         assertThatThrownBy(() -> IsolationChecks.requireLatestCommitted(writer))
                 .isInstanceOf(DatabaseException.class)
-                .hasMessageContainingAll("is REPEATABLE READ", "older than the last commit", "Expected READ COMMITTED");
+                .hasMessageContainingAll("is REPEATABLE READ", "stale or uncommitted data", "must be loaded at READ COMMITTED");
         reader.setTransactionIsolation(Connection.TRANSACTION_READ_UNCOMMITTED);
         assertThat(IsolationChecks.readsLatestCommitted(reader)).isFalse();
     }

@@ -49,7 +49,7 @@ class LoginTest {
         try {
             Login login = new Login("jdbc:postgresql://host/a/b?password=secret", null, null, new Properties());
             assertThatThrownBy(() -> login.connect(Map.of()))
-                    .hasMessageContaining("No driver takes this URL")
+                    .hasMessageContaining("No JDBC driver accepts this URL")
                     .hasMessageNotContaining("secret");
         } finally {
             driver.removeHandler(handler);

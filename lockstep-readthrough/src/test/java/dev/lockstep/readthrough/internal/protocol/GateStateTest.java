@@ -62,6 +62,6 @@ class GateStateTest {
     void refusesWhatItCannotRead(String text) {
         assertThatThrownBy(() -> GateState.parse(text))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContaining("Set it to ''");
+                .hasMessageContaining("Set state to ''");
     }
 }

@@ -37,7 +37,7 @@ class KeyspaceTest {
     void aKeyThatOtherProcessesWouldNotKnowIsRefused(Object key) {
         assertThatThrownBy(() -> cells.valueKeyOf(key))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContaining("has no text of its own");
+                .hasMessageContaining("does not override toString()");
     }
 
     @Test

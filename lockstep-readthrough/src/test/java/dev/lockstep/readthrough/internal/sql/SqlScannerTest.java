@@ -120,22 +120,22 @@ class SqlScannerTest {
             both -> with t as (select 1) delete from a -> not a SELECT
             both -> with t select 1 -> WITH
             both -> set statement x = 1 for select 1 from a -> not a SELECT
-            both -> select * from a left join b join c on b.x = c.x and y = 1 on a.id = b.id -> unknown form of FROM
-            both -> select * from (a where id = 1) -> unknown form of FROM
-            both -> select * from a t group, b -> unknown form of FROM
+            both -> select * from a left join b join c on b.x = c.x and y = 1 on a.id = b.id -> unsupported FROM clause
+            both -> select * from (a where id = 1) -> unsupported FROM clause
+            both -> select * from a t group, b -> unsupported FROM clause
             both -> select (select 1) f(2) -> calls f()
             both -> select (1) f(x) -> calls f()
-            both -> select * from s.* -> unknown form of FROM
+            both -> select * from s.* -> unsupported FROM clause
             both -> select 1 from a; select 1 from b -> several statements
             both -> {call p()} -> symbol {
             both -> select 1from a -> begins with a digit
             both -> select 1 /* /* */ from a */ from b -> comment
             both -> select 'x from a -> unclosed quote
             both -> select (1 from a -> unbalanced
-            both -> select * from a for system_time all -> unknown form of FROM
-            both -> select * from a t (x, id) where id = 1 -> unknown form of FROM
+            both -> select * from a for system_time all -> unsupported FROM clause
+            both -> select * from a t (x, id) where id = 1 -> unsupported FROM clause
             postgresql -> select 1 as union from a -> FROM without its SELECT
-            postgresql -> select * from only a -> unknown form of FROM
+            postgresql -> select * from only a -> unsupported FROM clause
             postgresql -> select * from a where x < 'now' -> current time
             postgresql -> select user from a -> USER
             postgresql -> select $$ from a $$ from b -> symbol $

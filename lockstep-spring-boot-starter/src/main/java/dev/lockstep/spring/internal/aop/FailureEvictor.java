@@ -63,7 +63,7 @@ public final class FailureEvictor extends CacheAspectSupport {
                 logger.error(
                         "Nothing was evicted after " + invocation.getMethod()
                                 + " failed. If its changes are committed, the caches " + operation.getCacheNames()
-                                + " may show older values until they expire",
+                                + " may return stale values until they expire",
                         e);
             }
         }

@@ -58,11 +58,12 @@ public final class InterceptionCheck implements SmartInitializingSingleton, Effe
         if (advisors.intercepts(name) || bean instanceof ScopedObject) {
             return;
         }
-        String finding = "is not intercepted, so the caches " + caches + " may return old values or stay empty. "
+        String finding = "is not intercepted, so the caches " + caches + " may return stale values or stay empty. "
                 + (bean instanceof Advised proxy && proxy.isFrozen()
                         ? "Its proxy is frozen; create it without that setting"
-                        : "Spring gives no cache proxy to an object that is registered as finished, or that an ordered BeanPostProcessor or"
-                                + " a BeanFactoryPostProcessor needs. Inject it there by an ObjectProvider or with @Lazy");
+                        : "Spring creates no cache proxy for an object that is registered as an existing singleton, or"
+                                + " that an ordered BeanPostProcessor or a BeanFactoryPostProcessor needs. Inject it there"
+                                + " through an ObjectProvider or with @Lazy");
         findings.put("bean " + name, finding);
         log.warn("The bean {} {}", name, finding);
     }

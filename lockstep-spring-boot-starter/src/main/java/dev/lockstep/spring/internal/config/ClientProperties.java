@@ -13,17 +13,17 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param defaults Which set of defaults applies. With 2, calls wait out a failover, but leave the web server a quarter of its threads,
  *     all caches survive an outage and defer their evictions, and Redisson's connection factory is replaced if it can be.
  * @param waitForFailover Whether to raise lockstep.timeout to what a failover of this deployment needs.
- * @param maxWaitingThreads How many threads may wait for one unavailable shard. The calls of further threads fail at once. Default: no
+ * @param maxWaitingThreads How many threads may wait for one unavailable shard. Calls from additional threads fail immediately. Default: no
  *     limit.
- * @param shareWaitingLimit Whether that limit is for all unavailable shards of a connection factory together.
+ * @param shareWaitingLimit Whether lockstep.max-waiting-threads is shared by all unavailable shards of a connection factory.
  * @param holdWhenIsolated Whether calls wait while sentinels that this process cannot reach may have replaced its primary.
- * @param keepAliveTimeout How long the host of a server may acknowledge no packet, not even a keepalive probe, before a connection is closed.
- * @param keyTimeout How long a call may take whose first key begins with a prefix, if less than lockstep.timeout. The prefix stands in
+ * @param keepAliveTimeout How long packets, including keepalive probes, may go unacknowledged before a connection is closed.
+ * @param keyTimeout Timeout for calls whose first key starts with a prefix, if shorter than lockstep.timeout. Put the prefix in
  *     brackets, as in lockstep.key-timeout.[request_rate_limiter]=300ms.
- * @param preferReplicas Which replicas get a read first: subnet:CIDR, regex:PATTERN, zone:NAME or lowest-latency. Default: those that
+ * @param preferReplicas Preferred replicas for reads: subnet:CIDR, regex:PATTERN, zone:NAME or lowest-latency. Default: those that
  *     spring.data.redis.lettuce.read-from selects.
  * @param replaceRedissonFactory Whether templates, caches and listeners use Lockstep instead of Redisson's connection factory. Lockstep
- *     connects to the servers of the RedissonClient, which stays as it is.
+ *     connects to the servers of the RedissonClient, which is not affected.
  * @param selectClusterDatabase Whether spring.data.redis.database also applies to spring.data.redis.cluster.nodes, where Spring Boot
  *     ignores it. The cluster must have that database.
  */
@@ -42,12 +42,12 @@ public record ClientProperties(
 
     public ClientProperties {
         if (maxWaitingThreads != null && maxWaitingThreads < 1) {
-            throw new IllegalArgumentException("lockstep.max-waiting-threads is " + maxWaitingThreads
-                    + "; expected at least 1. Remove the property for no limit");
+            throw new IllegalArgumentException("lockstep.max-waiting-threads must be at least 1, but was "
+                    + maxWaitingThreads + ". Remove the property for no limit");
         }
         if (keepAliveTimeout.isZero() || keepAliveTimeout.isNegative()) {
             throw new IllegalArgumentException(
-                    "lockstep.keep-alive-timeout is " + keepAliveTimeout.toMillis() + " ms; expected more than zero");
+                    "lockstep.keep-alive-timeout must be positive, but was " + keepAliveTimeout.toMillis() + " ms");
         }
     }
 }

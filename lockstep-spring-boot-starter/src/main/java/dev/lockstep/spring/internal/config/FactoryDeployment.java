@@ -78,8 +78,8 @@ public final class FactoryDeployment {
             applyCredentials(builder, nodes.getUsername(), nodes.getPassword());
         } else if (factory.getSocketConfiguration() != null) {
             throw new IllegalArgumentException(
-                    "The server is named by a socket file, and Lockstep connects by TCP only."
-                            + " Give spring.data.redis.host, or set lockstep.enabled=false");
+                    "Unix domain sockets are not supported: Lockstep connects over TCP only. Set"
+                            + " spring.data.redis.host, or set lockstep.enabled=false");
         } else {
             RedisStandaloneConfiguration server = configuration instanceof RedisStandaloneConfiguration standalone
                     ? standalone
@@ -183,8 +183,8 @@ public final class FactoryDeployment {
         }
         if (clientConfiguration.isStartTls()) {
             throw new IllegalArgumentException(
-                    "STARTTLS is asked for, and Lockstep encrypts a connection from its first byte."
-                            + " Remove startTls(), or set lockstep.enabled=false");
+                    "STARTTLS is not supported: Lockstep uses TLS from the start of a connection. Remove"
+                            + " startTls(), or set lockstep.enabled=false");
         }
         SslVerifyMode verify = verifyMode();
         SslOptions options = clientConfiguration
@@ -221,9 +221,9 @@ public final class FactoryDeployment {
                 return jdk.context();
             }
         } catch (IOException | GeneralSecurityException e) {
-            throw new IllegalArgumentException("The settings for TLS cannot be used: " + e.getMessage(), e);
+            throw new IllegalArgumentException("Invalid TLS settings: " + e.getMessage(), e);
         }
         throw new IllegalArgumentException(
-                "Lockstep needs the JDK's provider for TLS; remove openSslProvider() from the SslOptions");
+                "Lockstep needs the JDK TLS provider; remove openSslProvider() from the SslOptions");
     }
 }

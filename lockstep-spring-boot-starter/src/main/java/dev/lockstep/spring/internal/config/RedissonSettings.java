@@ -80,7 +80,7 @@ final class RedissonSettings {
                 .map(address -> ADDRESS.matcher(address.toString()))
                 .toList();
         if (addresses.isEmpty() || !addresses.stream().allMatch(Matcher::matches)) {
-            throw unsupported("address, which is not like redis://HOST:PORT");
+            throw unsupported("address, which does not have the form redis://HOST:PORT");
         }
         Matcher first = addresses.get(0);
         RedisConfiguration redis = topology(addresses.stream()

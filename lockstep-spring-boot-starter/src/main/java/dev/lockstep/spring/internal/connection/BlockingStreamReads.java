@@ -50,7 +50,7 @@ public final class BlockingStreamReads {
                 || cause instanceof OutcomeUnknownException
                 || cause instanceof RedisCommandTimeoutException;
         if (outage) {
-            log.debug("A read of a stream waited in vain", cause);
+            log.debug("Blocking stream read timed out", cause);
         }
         return outage;
     }

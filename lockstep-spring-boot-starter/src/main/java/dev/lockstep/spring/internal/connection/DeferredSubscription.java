@@ -56,7 +56,7 @@ final class DeferredSubscription extends AbstractSubscription {
             }
         } catch (RedisCommandExecutionException refused) {
             log.error(
-                    "Messages of {} channels and patterns are not heard: the server refuses them",
+                    "The server rejected the subscription, so no messages are received (channels and patterns: {})",
                     subscriptionCount(),
                     refused);
         } catch (RedisException unavailable) {

@@ -75,7 +75,7 @@ public final class KeyEventSetting implements LockstepListener {
                 .thenCompose(
                         current -> servers.configSet(CONFIG_NAME, union(current.getOrDefault(CONFIG_NAME, ""), flags)))
                 .exceptionally(e -> {
-                    log.warn("{}={} could not be set: events of keys may not be heard", CONFIG_NAME, flags, e);
+                    log.warn("Cannot set {}={}: keyspace notifications may not be received", CONFIG_NAME, flags, e);
                     return null;
                 });
     }

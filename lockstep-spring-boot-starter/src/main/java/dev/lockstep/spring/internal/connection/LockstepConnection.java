@@ -122,7 +122,7 @@ public final class LockstepConnection extends LettuceConnection {
         }
         if (isQueueing()) {
             throw new InvalidDataAccessApiUsageException(
-                    "SELECT is refused inside a transaction: call select before multi");
+                    "SELECT is not allowed inside a transaction: call select before multi");
         }
         try {
             selector.select(database);

@@ -41,8 +41,7 @@ public final class PrimaryAwaiter implements AutoCloseable {
             return true;
         } catch (RedisException e) {
             log.warn(
-                    "Redis does not answer yet. The application continues, and listens for messages once"
-                            + " it does: {}",
+                    "Redis is not responding yet. The application continues and subscribes once Redis is available: {}",
                     e.getMessage());
             whenAvailable();
             return false;

@@ -99,9 +99,9 @@ public final class ViewConnections {
             return view.bytes().exclusive();
         } catch (UnsupportedOperationException e) {
             throw new UnsupportedOperationException(
-                    "A Redis Cluster executes a transaction only on keys of one slot, and Lockstep does"
-                            + " not know which slot: call watch(key) with one of them before multi(), and give all"
-                            + " of them a common hash tag such as {user1}",
+                    "Redis Cluster requires all keys of a transaction to be in one slot, and Lockstep does not"
+                            + " know which slot: call watch(key) with one of them before multi(), and give all of them a"
+                            + " common hash tag such as {user1}",
                     e);
         }
     }

@@ -324,8 +324,8 @@ public final class DatabaseCache implements Cache {
                 && !TransactionSynchronizationManager.isActualTransactionActive()
                 && group.shouldLog("store " + call.method())) {
             log.warn(
-                    "A @CachePut on the cache {} has not used the database, and its value is not stored, since {} covers that cache. If"
-                            + " its values do not come from the database, set {}.database=none",
+                    "A @CachePut on the cache {} did not use the database, so its value is not stored, since {}"
+                            + " covers that cache. If its values do not come from the database, set {}.database=none",
                     name,
                     group.propertyPrefix(),
                     CacheNames.property("lockstep.cache", name));

@@ -154,7 +154,7 @@ public final class DatabaseCaches
                             + (settings.strict() ? ", strict" : "")
                             + (staleIfError == null ? "" : ", stale-if-error " + staleIfError.toSeconds() + " s")
                             + describeMatches(pattern)
-                            + (patternsWithoutCacheable.contains(pattern) ? " (no @Cacheable names it)" : ""));
+                            + (patternsWithoutCacheable.contains(pattern) ? " (not used by any @Cacheable)" : ""));
             if (group.followedMethods != null) {
                 group.followedMethods.describe().forEach((method, text) -> caches.put(pattern + " in " + method, text));
             }
@@ -185,17 +185,17 @@ public final class DatabaseCaches
         properties.cache().forEach((pattern, settings) -> {
             String property = CacheNames.property("lockstep.cache", pattern);
             if (settings.database() == null) {
-                ineffective.put(property, property + ".database is not set, and .follow names no table");
+                ineffective.put(property, property + ".database is not set, and .follow lists no table");
             } else if (settings.database() == Level.PREPARE
                     && !settings.follow().isEmpty()) {
-                ineffective.put(property + ".follow", "the cache is on prepare");
+                ineffective.put(property + ".follow", "the cache is in prepare mode");
             } else if (settings.database() == Level.NONE && !settings.follow().isEmpty()) {
                 ineffective.put(property + ".follow", property + ".database is none");
             }
             if (settings.staleIfError() != null
                     && settings.database() != null
                     && settings.database() != Level.NEVER_OLDER) {
-                ineffective.put(property + ".stale-if-error", "only the hits of a never-older cache need the database");
+                ineffective.put(property + ".stale-if-error", "it applies only to never-older caches, whose hits depend on the database");
             }
         });
         if (!properties.follow().tables().isEmpty()
@@ -212,7 +212,7 @@ public final class DatabaseCaches
             if (!group.settings.follow().isEmpty()) {
                 details.put(
                         "cache " + group.pattern,
-                        (patternsWithoutAnnotation.contains(group.pattern) ? "no annotation names it; " : "")
+                        (patternsWithoutAnnotation.contains(group.pattern) ? "not used by any annotation; " : "")
                                 + group.opener.describeFollowStatus());
                 group.opener
                         .plans()
@@ -285,9 +285,10 @@ public final class DatabaseCaches
                 throw unreachable;
             } catch (DataAccessException refusal) {
                 throw new IllegalStateException(
-                        "lockstep.database.create-tables=true, but the database refuses it ("
+                        "lockstep.database.create-tables=true, but the database rejected the table creation ("
                                 + String.valueOf(refusal.getMostSpecificCause().getMessage())
-                                        .replaceAll("\\s+", " ") + "). " + e.getMessage(),
+                                        .replaceAll("\\s+", " ")
+                                + "). " + e.getMessage(),
                         refusal);
             }
             return source.caches().cacheIn(resolver.defaultNamespace(), resolver.cacheName(), spec);
@@ -351,8 +352,8 @@ public final class DatabaseCaches
             }
             if (patternsWithoutAnnotation.contains(group.pattern) && !group.fillsOnPut()) {
                 log.warn(
-                        "{} is set, but no annotation names that cache. The annotations have {}. Check its spelling,"
-                                + " unless your code or a lazy bean asks for it",
+                        "{} is set, but no annotation uses that cache. The annotations use {}. Check its spelling,"
+                                + " unless your code or a lazy bean requests it",
                         group.propertyPrefix(),
                         annotated);
             }
@@ -406,7 +407,7 @@ public final class DatabaseCaches
             group.opener.get();
             return true;
         } catch (DataAccessResourceFailureException e) {
-            log.warn("{}. It is tried again with the next call", e.getMessage());
+            log.warn("{}. Retrying on the next call", e.getMessage());
             return false;
         }
     }

@@ -86,16 +86,17 @@ public final class Evictor {
             evictNow(eviction, call);
         } catch (RuntimeException e) {
             log.error(
-                    "An entry of the cache {} was not removed, and may be old until it expires. The call fails, but what it has committed stays: {}",
+                    "Cannot evict an entry of the cache {}; it may be stale until it expires. The call fails,"
+                            + " but its committed changes remain: {}",
                     eviction.cacheName(),
                     e.toString());
             if (call != null) {
                 call.onEvictionFailed(id);
             }
             if (e instanceof NoPrimaryException) { // its own text says that the call is safe to repeat
-                throw new NoPrimaryException("An entry of the cache " + eviction.cacheName()
-                        + " was not removed, since Redis had no primary. What the method has committed"
-                        + " stays, so do not repeat it: evict the entry when Redis is back, or let it expire");
+                throw new NoPrimaryException("Cannot evict an entry of the cache " + eviction.cacheName()
+                        + ": Redis has no primary. The method's changes are committed, so do not retry it: evict the"
+                        + " entry when Redis is available again, or let it expire");
             }
             throw e;
         }

@@ -210,7 +210,7 @@ public final class FollowedMethods {
                     .distinct()
                     .filter(table ->
                             applicable.stream().noneMatch(rule -> rule.table().equals(table)))
-                    .map(table -> "any change of " + table);
+                    .map(table -> "any change to " + table);
             descriptions.put(
                     nameOf(method),
                     Stream.concat(applicable.stream().map(FollowRule::text), wholeTables)

@@ -64,8 +64,8 @@ public final class CacheOpener {
         }
         if (cache == null) {
             throw new DataAccessResourceFailureException(
-                    "A cache is not open yet: its database was away when the application"
-                            + " started, and it now waits for a connection from the pool. Repeat the transaction");
+                    "A cache is not open yet: its database was unavailable at startup, and the cache is now"
+                            + " waiting for a connection from the pool. Retry the transaction");
         }
         return cache;
     }
@@ -83,8 +83,8 @@ public final class CacheOpener {
             return "not open, so its calls fail: " + misconfiguration.getMessage();
         }
         return opened == null
-                ? "not open, since its database was away"
-                : opened.readThrough().followStatus().map(String::valueOf).orElse("follows no log on prepare");
+                ? "not open, since its database was unavailable"
+                : opened.readThrough().followStatus().map(String::valueOf).orElse("does not follow the change log in prepare mode");
     }
 
     /** What the values of each method depend on, as far as their loads have shown. */

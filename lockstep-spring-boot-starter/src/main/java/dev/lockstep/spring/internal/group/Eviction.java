@@ -63,6 +63,6 @@ public record Eviction(
     }
 
     public void logFailure(Throwable cause) {
-        log.error("An entry of the cache {} was not removed, and may be old until it expires", cacheName, cause);
+        log.error("Cannot evict an entry of the cache {}; it may be stale until it expires", cacheName, cause);
     }
 }

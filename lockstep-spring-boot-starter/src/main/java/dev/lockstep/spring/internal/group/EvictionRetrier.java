@@ -119,7 +119,7 @@ public final class EvictionRetrier implements AutoCloseable {
             scheduleRetry();
             return;
         }
-        log.info("The deferred evictions from the cache {} are done", group.pattern);
+        log.info("The deferred evictions from the cache {} have completed", group.pattern);
         retrying.set(false);
         if (!pending.isEmpty() && retrying.compareAndSet(false, true)) {
             scheduleRetry();
@@ -144,8 +144,8 @@ public final class EvictionRetrier implements AutoCloseable {
         closed = true;
         if (!drain()) {
             log.warn(
-                    "The application ends with deferred evictions from the cache {}. Its old values stay until they expire,"
-                            + " unless you clear it when Redis is back",
+                    "The application is shutting down with deferred evictions from the cache {}. Stale values"
+                            + " remain until they expire, unless you clear the cache when Redis is available again",
                     group.pattern);
         }
     }

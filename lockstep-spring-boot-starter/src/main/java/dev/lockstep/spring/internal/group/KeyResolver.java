@@ -116,9 +116,10 @@ public final class KeyResolver {
         String shared = namespaceNameOf(prefix, KeyLayout.SHARED);
         if (group.settings.rollout() && layout == KeyLayout.SHARED && prefix.equals(shared + ":")) {
             log.warn(
-                    "With the prefix {}, the database cache {} has the same Redis keys as Spring's own cache. Pods on prepare replace"
-                            + " its entries, and pods without Lockstep or with an earlier release fail on them. Set"
-                            + " {}.key-layout=separate once all pods run this release with prepare or rollout=true",
+                    "With the prefix {}, the database cache {} has the same Redis keys as Spring's own cache."
+                            + " Pods in prepare mode overwrite its entries, and pods without Lockstep or with an earlier"
+                            + " version cannot read them. Set {}.key-layout=separate once all pods run this version with"
+                            + " prepare or rollout=true",
                     prefix,
                     group.pattern,
                     group.propertyPrefix());
@@ -341,8 +342,9 @@ public final class KeyResolver {
         String variant = serializerSuffix(prefix + text);
         if (!variant.isEmpty() && layout == KeyLayout.SHARED && group.shouldLog("key serializer")) {
             log.info(
-                    "The cache {} has its own key serializer or writer. If that adds a tenant, tenants replace each other's entries, and get"
-                            + " fewer hits. Then move the cache to {}.key-layout=separate, by a rollout with layout-rollout=true",
+                    "The cache {} has its own key serializer or writer. If that adds a tenant, tenants overwrite"
+                            + " each other's entries, which lowers the hit rate. In that case, move the cache to"
+                            + " {}.key-layout=separate, rolling it out with layout-rollout=true",
                     springFormat.getName(),
                     group.propertyPrefix());
         }

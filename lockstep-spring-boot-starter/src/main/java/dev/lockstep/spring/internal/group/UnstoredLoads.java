@@ -37,11 +37,12 @@ public final class UnstoredLoads {
                 "they may have used a JPA entity that the request or transaction had loaded before. Pass IDs instead of entities,"
                         + " and select the values that the method returns, as in \"select p.price from Product p\" or by a DTO projection"),
         OTHER_DATABASE(
-                "they used another database than the cache's. If its rows are there, name that DataSource in %s.data-source"),
+                "they used a different database than the cache's. If its rows are there, set that DataSource"
+                        + " in %s.data-source"),
         UNOBSERVED(
-                "Lockstep could not check their queries. Query the cache's DataSource and its default schema on the calling thread,"
-                        + " by JdbcTemplate, JPA, MyBatis or in a @Transactional method"),
-        REPLICA("a replica or a former primary may have answered them. Route the method to the primary"),
+                "Lockstep could not check their queries. Query the cache's DataSource and its default schema"
+                        + " on the calling thread, using JdbcTemplate, JPA, MyBatis or in a @Transactional method"),
+        REPLICA("a replica or a former primary may have served them. Route the method to the primary"),
         NESTED_CACHE(
                 "they used a hit of another cache, whose method may query the database. If it does, make that cache a database cache too."
                         + " Otherwise move the method to a bean that does not depend on the DataSource");
@@ -104,11 +105,11 @@ public final class UnstoredLoads {
             }
             if (!noted) {
                 noted = true;
-                log.info("The cache {} does not store some loads{}", cache, explain(outcome));
+                log.info("The cache {} does not store some loaded values{}", cache, explain(outcome));
             }
             describe().ifPresent(text -> {
                 warned = true;
-                log.warn("The cache {} gets few hits: {}", cache, text);
+                log.warn("The cache {} has a low hit rate: {}", cache, text);
             });
         }
 

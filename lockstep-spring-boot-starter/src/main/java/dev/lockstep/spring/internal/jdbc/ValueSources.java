@@ -129,8 +129,8 @@ public final class ValueSources implements AutoCloseable {
         if (pool.isReadableProperty(HIKARI_POOL_SIZE)
                 && Integer.valueOf(1).equals(pool.getPropertyValue(HIKARI_POOL_SIZE))) {
             throw new IllegalStateException(group.mainSetting()
-                    + " keeps one connection of the pool for itself, and the pool has only one. Expected at least two."
-                    + " Raise spring.datasource.hikari.maximum-pool-size");
+                    + " reserves one pooled connection, but the pool has only one. Expected at least two. Raise"
+                    + " spring.datasource.hikari.maximum-pool-size");
         }
     }
 
@@ -143,11 +143,11 @@ public final class ValueSources implements AutoCloseable {
         String property = group.mainSetting();
         String configuredName = group.settings.dataSource();
         if (beanNames.length == 0) {
-            return property + " needs a database, and this application has no DataSource. Add one, such as by"
+            return property + " needs a database, and this application has no DataSource. Add one, for example with"
                     + " spring-boot-starter-jdbc and spring.datasource.url, or use soon-equal";
         }
-        String advice = "Say which one its values come from by " + group.propertyPrefix() + ".data-source="
-                + String.join(" or ", beanNames);
+        String advice = "Select the DataSource that its values come from with " + group.propertyPrefix()
+                + ".data-source=" + String.join(" or ", beanNames);
         return configuredName == null
                 ? property + ", but there are " + beanNames.length + " DataSources, and none is @Primary. " + advice
                 : "There is no DataSource " + configuredName + " for the cache " + group.pattern + ". " + advice;

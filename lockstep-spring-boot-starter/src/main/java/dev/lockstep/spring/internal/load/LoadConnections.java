@@ -142,9 +142,9 @@ public final class LoadConnections {
         boolean settingsAllowReplicas = cache.group().settings.replicas();
         if (!applicationChoseServer && !settingsAllowReplicas) {
             throw new DataAccessResourceFailureException("A value of the cache " + cache.name()
-                    + " was loaded from a replica or a former primary, and may be old. Expected the primary, but no connection"
-                    + " to it can be had. During a switchover, try again. Otherwise let the DataSource lead to a server that takes writes, or accept old values by "
-                    + cache.group().propertyPrefix() + ".replicas=true");
+                    + " was loaded from a replica or a former primary, and may be stale. No connection to the"
+                    + " primary is available. During a switchover, try again. Otherwise point the DataSource at"
+                    + " the primary, or accept stale values with " + cache.group().propertyPrefix() + ".replicas=true");
         }
         countReplicaAnswer();
     }

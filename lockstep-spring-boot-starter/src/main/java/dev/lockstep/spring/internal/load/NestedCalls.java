@@ -161,7 +161,8 @@ public final class NestedCalls {
                     && (queryCount() != queriesBefore || (usedEntity != null && usedEntity.getAsBoolean()))) {
                 known.queries = true;
                 log.info(
-                        "{}.{} queries the database, so it runs without its cache when the load of a database cache calls it",
+                        "{}.{} queries the database, so it bypasses its cache when called while a database cache"
+                                + " loads a value",
                         getMethod().getDeclaringClass().getSimpleName(),
                         getMethod().getName());
             }

@@ -251,8 +251,8 @@ public final class PendingLoad {
         if (cache.group().isNeverOlder()) {
             if (cache.group().shouldLog("other database")) {
                 log.warn(
-                        "A value of the cache {} is not cached, since its load used another database than the cache's."
-                                + " If its rows are there, name that DataSource in {}.data-source",
+                        "A value of the cache {} is not cached, since its load used a different database than the"
+                                + " cache's. If its rows are there, set that DataSource in {}.data-source",
                         cache.name(),
                         cache.group().propertyPrefix());
             }
@@ -402,7 +402,8 @@ public final class PendingLoad {
             onChecked(source.mayCacheFromBound(connections.check, hadBoundConnection));
             if (lookup.isVerified() && !source.recordsBoundConnection()) {
                 markUnobserved(
-                        "ran in a transaction whose connection Lockstep does not see. Let the transaction manager use the DataSource itself");
+                        "ran in a transaction whose connection Lockstep cannot see. Make the transaction manager use"
+                                + " the DataSource itself");
             }
         } else if (anyConnectionChecked) {
             rejectUnless(
@@ -423,9 +424,10 @@ public final class PendingLoad {
         if ((strict || (source.supportsServerCheck() && !cache.group().settings.followsAuto()))
                 && cache.group().shouldLog("unseen load")) {
             log.warn(
-                    "Lockstep saw no query in a load of the cache {}, so it cannot tell whether the value is current. {} {}.strict=true."
-                            + " To have a load checked, query on the calling thread, by JdbcTemplate, JPA, MyBatis or in a @Transactional method."
-                            + " If the values are in no database, use an ordinary cache: @CachePut stores nothing in a database cache",
+                    "Lockstep detected no query while loading a value of the cache {}, so it cannot tell whether"
+                            + " the value is current. {} {}.strict=true. To have a load checked, query on the calling"
+                            + " thread, using JdbcTemplate, JPA, MyBatis or in a @Transactional method. If the values do"
+                            + " not come from a database, use an ordinary cache: @CachePut stores nothing in a database cache",
                     cache.name(),
                     strict ? "Such values are not cached, because of" : "Such values are cached, unless you set",
                     cache.group().propertyPrefix());

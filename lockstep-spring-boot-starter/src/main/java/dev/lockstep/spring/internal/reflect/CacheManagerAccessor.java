@@ -54,7 +54,7 @@ public record CacheManagerAccessor(RedisCacheManager manager) {
         Method method = ReflectionUtils.findMethod(RedisCacheManager.class, name, (Class<?>[]) null);
         if (method == null) {
             throw new IllegalStateException(
-                    "this release of Spring Data Redis has no RedisCacheManager." + name + "()");
+                    "this version of Spring Data Redis has no RedisCacheManager." + name + "()");
         }
         ReflectionUtils.makeAccessible(method);
         return ReflectionUtils.invokeMethod(method, manager, arguments);

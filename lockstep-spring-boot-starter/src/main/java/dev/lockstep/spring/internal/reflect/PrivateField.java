@@ -16,7 +16,7 @@ public enum PrivateField {
     SIMPLE_KEY_PARAMS(
             "org.springframework.cache.interceptor.SimpleKey",
             "params",
-            "database caches cannot open, since they cannot tell keys of several arguments apart"),
+            "database caches cannot open, since they cannot distinguish keys with several arguments"),
     FACTORY_CONFIGURATION(
             "org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory",
             "configuration",
@@ -52,11 +52,11 @@ public enum PrivateField {
     MAPPER_CACHES(
             "org.apache.ibatis.executor.CachingExecutor",
             "tcm",
-            "with follow=auto and MyBatis, values live at most the bound"),
+            "with follow=auto and MyBatis, values expire within the staleness bound"),
     REUSED_STATEMENTS(
             "org.apache.ibatis.executor.ReuseExecutor",
             "statementMap",
-            "with follow=auto and MyBatis' REUSE executor, values live at most the bound");
+            "with follow=auto and MyBatis' REUSE executor, values expire within the staleness bound");
 
     private final String owner;
     private final String fieldName;
@@ -105,7 +105,7 @@ public enum PrivateField {
     public Field require() {
         Field found = find();
         if (found == null) {
-            throw new IllegalStateException("this release of Spring has no " + shortName());
+            throw new IllegalStateException("this version of Spring has no " + shortName());
         }
         return found;
     }

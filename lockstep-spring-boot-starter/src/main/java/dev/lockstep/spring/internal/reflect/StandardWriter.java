@@ -82,6 +82,6 @@ public record StandardWriter(RedisCacheWriter writer) {
     }
 
     private static IllegalStateException missing(String member) {
-        return new IllegalStateException("this release of Spring Data Redis lacks " + member + " of its cache writer");
+        return new IllegalStateException("this version of Spring Data Redis lacks " + member + " of its cache writer");
     }
 }

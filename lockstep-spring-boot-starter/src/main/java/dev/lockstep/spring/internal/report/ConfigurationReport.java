@@ -129,7 +129,8 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         caches.forEach((name, text) -> entries.put("cache " + name, text));
         ignored.forEach((property, reason) -> entries.put(IGNORED + property, reason));
         missingFields.forEach((field, consequence) ->
-                entries.put("missing " + field, "This release of its library lacks that field, so " + consequence));
+                entries.put("missing " + field, "This field does not exist in the installed library version, so "
+                        + consequence));
         hasWarning |= !missingFields.isEmpty();
         hasWarning |=
                 ignored.keySet().stream().anyMatch(property -> StringUtils.startsWithIgnoreCase(property, "lockstep"));
@@ -169,12 +170,13 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         if (RedissonConfiguration.isApplicable(beans)
                 && !beans.getBean(ClientProperties.class).replaceRedissonFactory()) {
             return FactoryStatus.bypassing("Set " + RedissonConfiguration.PROPERTY
-                    + "=true to put templates, caches and listeners on Lockstep. The RedissonClient stays as it is");
+                    + "=true to use Lockstep for templates, caches and listeners. The RedissonClient is not affected");
         }
         if (type == LettuceConnectionFactory.class) {
             return FactoryStatus.bypassing(
-                    "It was registered as a finished object, or made by a FactoryBean or for a BeanFactoryPostProcessor."
-                            + " Return it from a @Bean method, and let such a processor ask for it later, by an ObjectProvider");
+                    "It was registered as an existing singleton, or created by a FactoryBean or for a"
+                            + " BeanFactoryPostProcessor. Return it from a @Bean method, and let such a processor look it"
+                            + " up lazily through an ObjectProvider");
         }
         boolean jedis = "jedis".equalsIgnoreCase(context.getEnvironment().getProperty("spring.data.redis.client-type"));
         return FactoryStatus.bypassing("It is a " + type.getName()

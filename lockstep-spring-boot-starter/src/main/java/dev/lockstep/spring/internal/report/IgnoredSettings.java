@@ -32,7 +32,8 @@ public final class IgnoredSettings {
     private static final String PREFIX = "spring.data.redis.";
     private static final String TIMEOUT_PROPERTY = PREFIX + "timeout";
     private static final String FAIL_FAST_ADVICE =
-            "To let one use of Redis fail fast, name the prefix of its keys, as in lockstep.key-timeout.[request_rate_limiter]=300ms";
+            "To make specific calls fail fast, set a timeout for their key prefix, as in"
+                    + " lockstep.key-timeout.[request_rate_limiter]=300ms";
     public static final List<String> IGNORED_PROPERTIES = List.of(
             "lettuce.pool.max-idle",
             "lettuce.pool.min-idle",
@@ -66,19 +67,19 @@ public final class IgnoredSettings {
         if (!configured.isEmpty()) {
             ignored.put(
                     PREFIX + (configured.size() == 1 ? configured.get(0) : "{" + String.join(", ", configured) + "}"),
-                    "Lockstep has one connection per server and follows slots by itself");
+                    "Lockstep uses one connection per server and tracks slot changes itself");
         }
         if (environment.containsProperty(TIMEOUT_PROPERTY)) {
             ignored.put(
                     TIMEOUT_PROPERTY,
-                    "It does not end calls over Lockstep: lockstep.timeout does, after "
+                    "It does not apply to Lockstep calls, which time out after lockstep.timeout ("
                             + describeTimeout(
-                                    factories.get(0).internals().deployment().timeout(), client) + ". "
-                            + FAIL_FAST_ADVICE);
+                                    factories.get(0).internals().deployment().timeout(), client)
+                            + "). " + FAIL_FAST_ADVICE);
         }
         if (StringUtils.hasText(client.preferReplicas())
                 && factories.stream().noneMatch(LockstepConnectionFactory::readsFromReplicas)) {
-            ignored.put("lockstep.prefer-replicas", "The primary answers all reads. Set lockstep.view=session");
+            ignored.put("lockstep.prefer-replicas", "All reads go to the primary. Set lockstep.view=session");
         }
         if (lockstepProperties.durability().timeout() != null
                 && !lockstepProperties.durability().isEnabled()) {
@@ -128,8 +129,8 @@ public final class IgnoredSettings {
                 && commandTimeout.compareTo(lockstepProperties.timeout()) < 0
                 && properties.maxWaitingThreads() == null) {
             log.warn(
-                    "During a failover, calls wait for {} instead of the {} ms that Spring is set to, and may take all threads of a web server."
-                            + " Set lockstep.max-waiting-threads=50, or lockstep.timeout={}ms",
+                    "During a failover, calls wait for {} instead of the {} ms configured in Spring, and may"
+                            + " block all threads of a web server. Set lockstep.max-waiting-threads=50, or lockstep.timeout={}ms",
                     callTimeout,
                     commandTimeout.toMillis(),
                     commandTimeout.toMillis());
@@ -141,7 +142,8 @@ public final class IgnoredSettings {
         }
         if (!options.isEmpty()) {
             log.warn(
-                    "These options of Lettuce end no call, since Lockstep waits out a failover for up to lockstep.timeout ({}): {}. {}",
+                    "These Lettuce options do not time out calls, because Lockstep waits for a failover for up"
+                            + " to lockstep.timeout ({}): {}. {}",
                     callTimeout,
                     String.join(", ", options),
                     FAIL_FAST_ADVICE);

@@ -44,7 +44,7 @@ public record LockstepHealth(boolean isUp, Map<String, String> details) {
                 up &= unavailableReason == null;
                 shards.forEach(shard -> details.put(prefix + shard.name(), describe(shard)));
                 if (shards.isEmpty()) {
-                    details.put(prefix + "primary", "none was found yet");
+                    details.put(prefix + "primary", "not discovered yet");
                 }
                 if (unavailableReason != null) {
                     details.put(prefix + "trouble", unavailableReason);
@@ -62,7 +62,7 @@ public record LockstepHealth(boolean isUp, Map<String, String> details) {
                 up &= problem == null;
                 details.put(
                         factories.size() == 1 ? "server" : entry.getKey(),
-                        (problem == null ? "answers" : problem) + ", without Lockstep");
+                        (problem == null ? "reachable" : problem) + ", without Lockstep");
             }
         }
         beans.getBeanProvider(EffectiveSettings.class).forEach(settings -> details.putAll(settings.healthDetails()));
@@ -96,7 +96,7 @@ public record LockstepHealth(boolean isUp, Map<String, String> details) {
                 .count();
         return (primary == null ? "no primary" : describe(primary))
                 + ", " + reachable + " of " + (shard.replicas().size() - hidden) + " replicas reachable"
-                + (hidden == 0 ? "" : ", " + hidden + " hidden and in step");
+                + (hidden == 0 ? "" : ", " + hidden + " hidden and in sync");
     }
 
     private static String describe(Node primary) {

@@ -135,7 +135,8 @@ public final class UnboundProperties {
             }
             types = known.getOrDefault(parts[depth], List.of());
         }
-        return "Check its spelling. The name of a cache with a dot or a colon stands in brackets, as in lockstep.near-cache.[shop.prices].entries";
+        return "Check its spelling. Put a cache name that contains a dot or a colon in brackets, as in"
+                + " lockstep.near-cache.[shop.prices].entries";
     }
 
     /** Maps the dashed name of each component of these records to its types: the valid names at one level of the property tree. */

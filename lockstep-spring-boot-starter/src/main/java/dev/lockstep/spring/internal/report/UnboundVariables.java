@@ -68,9 +68,9 @@ record UnboundVariables(List<Class<?>> types, Collection<String> settings, Unary
         if (words.size() > 3
                 && words.get(0).equals("cache")
                 && List.of("follow", "database").contains(words.get(words.size() - 1))) {
-            return "A variable cannot name a cache that has an underscore. Set lockstep.cache.["
-                    + String.join("_", words.subList(1, words.size() - 1)) + "]." + words.get(words.size() - 1)
-                    + " in a file, or in SPRING_APPLICATION_JSON";
+            return "An environment variable cannot refer to a cache whose name contains an underscore. Set"
+                    + " lockstep.cache.[" + String.join("_", words.subList(1, words.size() - 1)) + "]."
+                    + words.get(words.size() - 1) + " in a file, or in SPRING_APPLICATION_JSON";
         }
         if (undashed.contains(words.get(0))) {
             return words.size() == 1 ? null : propertyAdvice.apply("lockstep." + String.join(".", words));

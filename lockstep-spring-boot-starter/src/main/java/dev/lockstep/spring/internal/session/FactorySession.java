@@ -109,7 +109,7 @@ final class FactorySession {
                 var positions = TokenCodec.positions(session.token());
                 return positions.isEmpty() ? null : new TokenPart(matcher.deploymentId(), positions);
             } catch (RedisException e) {
-                log.debug("What a request has seen is not known yet: {}", e.getMessage());
+                log.debug("Cannot determine the request's session position yet: {}", e.getMessage());
                 positionLookupFailed = true;
             }
         }

@@ -91,7 +91,7 @@ public final class RequestSession {
                             : Stream.of(part))
                     .toList();
         } catch (IllegalArgumentException e) {
-            log.debug("A request brought no session token: {}", e.getMessage());
+            log.debug("Ignoring a request's invalid session token: {}", e.getMessage());
             return List.of();
         }
     }
@@ -196,8 +196,8 @@ public final class RequestSession {
     private static void warnOfLengthOnce() {
         if (!LENGTH_WARNING_LOGGED.getAndSet(true)) {
             log.warn(
-                    "A session token has more shards than fit into {} characters. It leaves out the largest deployments, whose"
-                            + " primaries then answer that user's reads. Make sure that they can take the load",
+                    "A session token has more shards than fit into {} characters. The largest deployments are"
+                            + " omitted, so their primaries serve that user's reads. Make sure that they can handle the load",
                     TokenCodec.MAX_LENGTH);
         }
     }

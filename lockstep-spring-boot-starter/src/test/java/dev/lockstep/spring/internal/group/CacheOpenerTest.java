@@ -21,7 +21,7 @@ class CacheOpenerTest {
         });
 
         assertThatRuntimeException().isThrownBy(cache::get);
-        assertThat(cache.describeFollowStatus()).endsWith("its database was away");
+        assertThat(cache.describeFollowStatus()).endsWith("its database was unavailable");
         assertThatRuntimeException().isThrownBy(cache::get);
         assertThat(cache.describeFollowStatus()).endsWith("its calls fail: no publication");
     }
