@@ -10,7 +10,7 @@
 
   <artifactId>lockstep-watch</artifactId>
   <name>lockstep-watch</name>
-  <description>Follows deployments and copies, and serves a page, metrics, JSON and alarms.</description>
+  <description>Monitors Redis deployments, sync jobs and backups, with a web page, Prometheus metrics, a JSON API and alarms.</description>
 
   <properties>
     <module.name>dev.lockstep.watch</module.name>

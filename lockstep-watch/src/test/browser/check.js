@@ -47,11 +47,11 @@ async function thePrimaryIsKilled(page, primary, writes) {
     const selected = await page.evaluate(() => String(getSelection()));
     process.kill(primary.pid, 'SIGKILL');
     const [successor, wroteAt] = await until('a new primary', () => [...writes.firstWrites].find(([server]) => server !== primary));
-    await shows(page, '[data-kind=failover]', `${addressOf(successor)} took over from ${addressOf(primary)}`);
-    await shows(page, '[data-kind=failover]', 'without writes');
+    await shows(page, '[data-kind=failover]', `${addressOf(successor)} was promoted to replace ${addressOf(primary)}`);
+    await shows(page, '[data-kind=failover]', 'writes unavailable for');
     await shows(page, '.node[data-state=primary]', addressOf(successor));
     await shows(page, '.node[data-state=no-answer]', addressOf(primary));
-    await shows(page, '.in-words', 'no answer');
+    await shows(page, '.in-words', 'unreachable');
     await shows(page, '.picture .flag circle');
     assert.equal(await page.locator('.node[data-state=primary]').count(), 1);
     assert.deepEqual(await page.evaluate(() => [document.activeElement === window.focused, String(getSelection())]), [true, selected]);
@@ -67,11 +67,34 @@ async function thePrimaryIsKilled(page, primary, writes) {
 /** A decision must reach the shell as watch wrote it: still behind its "#", and with each backslash. */
 async function aFixIsCopied(page) {
     await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+    assert.equal(await page.locator('[data-code=replica-down] .shell').count(), 0, 'the steps of a fix are not folded');
+    await page.locator('[data-code=replica-down] dd summary').first().click();
+    await page.waitForResponse('**/api/v1/state');
+    await page.waitForResponse('**/api/v1/state'); // the steps stay open when the page is drawn again
+    assert.doesNotMatch(await page.locator('[data-code=replica-down] .shell pre').first().textContent(), /# eval /);
     await page.locator('[data-code=replica-down] .shell button').first().click();
     await shows(page, '.shell button[data-done=copied]');
     const { deployments } = await (await fetch(new URL('api/v1/state', page.url()))).json();
     const { cure } = deployments[0].findings.find(finding => finding.code === 'replica-down');
     assert.equal(await page.evaluate(() => navigator.clipboard.readText()), cure.slice(cure.indexOf('\n# ') + 1));
+}
+
+/** A failover here is too quick to look at, so its consequence is put into watch's answers. */
+async function aConsequenceIsNotShown(url) {
+    const page = await open(browser, 'about:blank');
+    await page.route('**/api/v1/state', async route => {
+        const state = await (await route.fetch()).json();
+        const [deployment] = state.deployments;
+        const down = deployment.findings.find(finding => finding.code === 'replica-down');
+        deployment.findings = [{ ...down, code: 'no-primary' }, { ...down, awaitsFailover: true }];
+        await route.fulfill({ json: { ...state, deployments: [deployment], copies: [] } });
+    });
+    await page.goto(url);
+    await shows(page, '#servers + section [data-code=no-primary]');
+    assert.equal(await page.locator('[data-code=replica-down]').count(), 0);
+    assert.equal(await page.textContent('h1'), '1 problem');
+    await page.unrouteAll({ behavior: 'wait' });
+    await page.close();
 }
 
 async function aReplicaDies(page, replica) {
@@ -107,11 +130,11 @@ async function namesStayText(sentinels, target, copyUrl) {
 }
 
 async function whatAFailoverKeptIsLost(page, primary) {
-    await shows(page, '[data-kind=failover]', 'nothing written before');
+    await shows(page, '[data-kind=failover]', 'were preserved');
     await send(primary, ['FLUSHALL']);
-    await shows(page, '#losses', '501 keys');
+    await shows(page, '#losses', 'from 501 to');
     await shows(page, '[data-kind=data-lost]', '501 keys before');
-    assert.doesNotMatch(await page.textContent('#page'), /nothing written before/);
+    assert.doesNotMatch(await page.textContent('#page'), /were preserved/);
 }
 
 /** A watch that has stalled goes on to serve its last state. */
@@ -143,7 +166,7 @@ async function lagAlarmsAndLoss(shop) {
     await page.locator('.tile', { hasText: 'shop' }).click();
     await shows(page, 'h1[data-health=ok]');
     await anOldStateIsNotGreen(page.url());
-    await shows(page, '.accepted [data-code=no-fence]', 'Accepted for good');
+    await shows(page, '.accepted [data-code=no-fence]', 'Accepted permanently');
     await shows(page, '.shard .figures', /Keys10,00\d.*MBof 8 MBWrites\/s[1-9]/);
 
     slow.hold();
@@ -153,7 +176,7 @@ async function lagAlarmsAndLoss(shop) {
 
     writeFileSync(refusal, '');
     slow.release();
-    await shows(page, 'h1[data-health=warn]', 'Alarms do not arrive');
+    await shows(page, 'h1[data-health=warn]', 'Alarm delivery is failing');
     await shows(page, '#unheard', '503');
     await shows(page, '#alarms [data-outcome=waiting]', '503');
     await shows(page, '#alarms [data-outcome=failed]', 'exit code 1');
@@ -164,7 +187,7 @@ async function lagAlarmsAndLoss(shop) {
     const before = Number((await send(flushed, ['DBSIZE'])).slice(1)).toLocaleString('en');
     await send(flushed, ['FLUSHALL']);
     await shows(page, 'h1[data-health=error]', 'Data was lost');
-    await shows(page, '#losses', new RegExp(`sessions · slots \\d+-\\d+.*${before} keys became 0`)); // while another deployment is shown
+    await shows(page, '#losses', new RegExp(`sessions · slots \\d+-\\d+.*from ${before} to 0`)); // while another deployment is shown
     await page.locator('.tile', { hasText: 'sessions' }).click();
     await shows(page, '.picture .flag[data-lost] text', 'data lost');
     await page.locator('#unheard').waitFor({ state: 'detached', timeout: 90_000 });
@@ -188,7 +211,7 @@ async function aBackupStops(source) {
     const backup = lockstep('backup', '--from', source.uri, '--dir', folder, '--after', '/bin/true');
     await shows(page, 'h1[data-health=ok]');
     await shows(page, '#backups .figures', /Uploaded up to\s*[\d.]+ s ago/);
-    await shows(page, '#backups .figures', /Last sound moment.* s ago/);
+    await shows(page, '#backups .figures', /Latest restore point.* s ago/);
     await backup.stop();
     await shows(page, '#backups [data-code=backup-old]');
     await look(page, shots, 'old-backup');
@@ -220,14 +243,14 @@ async function behindAProxyWithAToken() {
         get(target + path, { headers: { ...headers, ...changed } }, pass).on('error', () => response.destroy());
     });
     const page = await open(browser, `http://me:${token}@${proxy}/tools/watch`);
-    await shows(page, '#copies .badge', 'Not in step yet');
-    await shows(page, 'h1', 'A copy is not in step yet');
-    await shows(page, '#alarms', 'No receiver is set');
+    await shows(page, '#copies .badge', 'Not in sync yet');
+    await shows(page, 'h1', 'A sync job is not in sync yet');
+    await shows(page, '#alarms', 'No receiver is configured');
     await look(page, shots, 'full-copy');
     page.removeAllListeners('console');
     changed = { authorization: 'Bearer another' };
-    await shows(page, '#lost', 'asks for its token');
-    assert.doesNotMatch(await page.textContent('#lost'), /keeps asking/);
+    await shows(page, '#lost', 'token is required');
+    assert.doesNotMatch(await page.textContent('#lost'), /Retrying/);
     await page.close();
     await watch.stop();
 }
@@ -244,10 +267,10 @@ async function membersAreOneCopy() {
     assert.equal(await page.locator('.panel.copy').count(), 1);
     await look(page, shots, 'members');
     states[1] = null;
-    await shows(page, '#copies .figures', /incomplete.*member 1\/3.*Behindunknown/);
-    await shows(page, '[data-code=copy-unreachable]', 'ember 1/3 of the copy large does not answer');
+    await shows(page, '#copies .figures', /incomplete.*member 1\/3.*Lagunknown/);
+    await shows(page, '[data-code=copy-unreachable]', 'ember 1/3 of sync job large is unreachable');
     states[1] = states[0];
-    await shows(page, '[data-code=copy-members]', /ember 0\/3 of the copy large is there twice[^]*ember 1\/3 of the copy large is missing/);
+    await shows(page, '[data-code=copy-members]', /ember 0\/3 of sync job large is running more than once[^]*ember 1\/3 of sync job large is missing/);
     await shows(page, '.members [data-status=missing]', '1/3');
     await look(page, shots, 'member-twice');
     await page.close();
@@ -275,20 +298,21 @@ async function check() {
     await aCopyFallsBehind(page, primary);
     const successor = await thePrimaryIsKilled(page, primary, writes);
     await aFixIsCopied(page);
+    await aConsequenceIsNotShown(page.url());
     await aReplicaDies(page, shop.dataNodes.find(server => server !== primary && server !== successor));
     await namesStayText(shop.sentinels, standby, copyUrl);
     await whatAFailoverKeptIsLost(page, successor);
 
     writes.stop();
     await shop.stop();
-    await shows(page, '#deployment .title', 'No server answers');
-    await shows(page, '#copies .figures', /hindered.*Behindunknown/);
+    await shows(page, '#deployment .title', 'No server is reachable');
+    await shows(page, '#copies .figures', /stalled.*Lagunknown/);
     await look(page, shots, 'no-server');
 
     page.removeAllListeners('console'); // the browser reports each request that fails
     await stop();
     await shows(page, '#lost', /since \d\d:\d\d:\d\d/);
-    await shows(page, '#announcement', 'No news from watch');
+    await shows(page, '#announcement', 'No updates from watch');
     await look(page, shots, 'no-watch');
     await behindAProxyWithAToken();
     await membersAreOneCopy();

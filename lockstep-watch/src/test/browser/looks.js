@@ -18,6 +18,7 @@ export async function look(page, folder, state) {
     await page.evaluate(axe.source);
     for (const [lang, language] of [['zh', '中文'], ['en', 'English']]) {
         await page.getByRole('link', { name: language }).click();
+        await page.waitForSelector(`.facts[data-texts=${lang}], #lost`); // watch translates its texts
         for (const width of [390, 1280]) {
             await page.setViewportSize({ width, height: 900 });
             for (const theme of ['dark', 'light']) {
@@ -36,13 +37,13 @@ export async function look(page, folder, state) {
 /** Runs in the browser. */
 async function inspect() {
     const root = document.documentElement;
-    // A copy or a backup that is worse off comes before the deployment and its picture.
-    const picture = document.querySelector('#deployment:not(.part ~ *) .picture')?.getBoundingClientRect();
+    // A copy or a backup that is worse off comes before the deployment and its servers.
+    const servers = document.querySelector('#deployment:not(.part ~ *) #servers')?.getBoundingClientRect();
     const { violations } = await window.axe.run({ resultTypes: ['violations'], preload: false });
     return [
         ...violations.filter(each => ['serious', 'critical'].includes(each.impact)).map(each => `${each.id} at ${each.nodes[0].html}`),
         root.scrollWidth > root.clientWidth && 'the page overflows sideways',
-        root.clientWidth < 640 && picture?.top + scrollY > 1.25 * innerHeight && 'the picture comes only after a long scroll',
+        root.clientWidth < 640 && servers?.top + scrollY > 1.25 * innerHeight && 'the servers come only after a long scroll',
         document.body.innerText.match(/undefined|NaN|\[object|Invalid Date/)?.[0],
     ].filter(Boolean);
 }
@@ -69,13 +70,14 @@ async function readAll() {
     const commandsAndSettings = /lockstep (watch|backup|verify)|appendonly no|client list/g;
     const english = /\b[A-Za-z][a-z]+ [a-z]{2,}\b|(?<!\S)(s|ms|keys?|bytes|slots?|shard|replica|primary|sentinel|of|and|it)(?![\w-])/;
     const isEnglish = text => english.test(text.data.replace(commandsAndSettings, ''));
+    // Without watch, the last state stays in the language in which it came.
     const found = [];
     const walker = document.createTreeWalker(document.getElementById('page'), NodeFilter.SHOW_TEXT);
     for (let text; (text = walker.nextNode()); ) {
         if (!text.parentElement.closest('.unseen, thead, title') && isCut(text)) {
             found.push(`cut off: ${text.data}`);
         }
-        if (document.documentElement.lang !== 'en' && !text.parentElement.closest('code') && isEnglish(text)) {
+        if (document.documentElement.lang !== 'en' && !text.parentElement.closest('code, .lost .facts') && isEnglish(text)) {
             found.push(`English: ${text.data}`);
         }
     }

@@ -32,6 +32,7 @@ class DocumentedJsonTest {
         return type instanceof Class<?> record && record.isRecord()
                 ? Arrays.stream(record.getRecordComponents())
                         .filter(field -> !field.getAccessor().isAnnotationPresent(JsonIgnore.class))
+                        .filter(field -> !field.getName().endsWith("Message")) // internal, for translation
                         .flatMap(field -> Stream.concat(Stream.of(field.getName()), fields(field.getGenericType())))
                 : Stream.of();
     }

@@ -1,5 +1,6 @@
 package dev.lockstep.watch;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.watch.internal.io.Json;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param comparison the last completed comparison of source and target; null if there was none
  * @param member "index/count", such as 0/3, if the job is split over several processes; the other fields then cover only this process's
  *     slots
+ * @param problemMessage {@code problem} for translation; null if it is only known as text
  */
 public record CopyState(
         int schemaVersion,
@@ -33,15 +35,46 @@ public record CopyState(
         @Nullable Long lagMillis,
         @Nullable String problem,
         @Nullable Comparison comparison,
-        @Nullable String member) {
+        @Nullable String member,
+        @Nullable Message problemMessage) {
 
     /** Checks the fields that every release writes. */
     public CopyState {
         Json.requireFields(from, to, phase);
         // bounded, since watch creates an entry per member
         if (member != null && !member.matches("\\d{1,4}/\\d{1,4}")) {
-            throw new IllegalArgumentException("no member: " + member);
+            throw new IllegalArgumentException("Invalid member '" + member + "': expected INDEX/COUNT, such as 0/3");
         }
+    }
+
+    /** A state whose problem cannot be translated. */
+    public CopyState(
+            int schemaVersion,
+            String from,
+            String to,
+            String phase,
+            @Nullable Long keysPerSecond,
+            @Nullable Long commandsPerSecond,
+            @Nullable Long secondsLeft,
+            @Nullable Long lagBytes,
+            @Nullable Long lagMillis,
+            @Nullable String problem,
+            @Nullable Comparison comparison,
+            @Nullable String member) {
+        this(
+                schemaVersion,
+                from,
+                to,
+                phase,
+                keysPerSecond,
+                commandsPerSecond,
+                secondsLeft,
+                lagBytes,
+                lagMillis,
+                problem,
+                comparison,
+                member,
+                null);
     }
 
     /** The state of a copy that is not split into several processes. */
@@ -80,17 +113,24 @@ public record CopyState(
      * @param keys how many keys were compared
      * @param different how many of them differ
      * @param example the name of a key that differs, or why the comparison failed; else null
+     * @param exampleMessage {@code example} for translation; null if it is only known as text
      */
     public record Comparison(
             Instant at,
             String verdict,
             long keys,
             long different,
-            @Nullable String example) {
+            @Nullable String example,
+            @Nullable Message exampleMessage) {
 
         /** Checks the fields that every release writes. */
         public Comparison {
             Json.requireFields(at, verdict);
+        }
+
+        /** A comparison whose example cannot be translated. */
+        public Comparison(Instant at, String verdict, long keys, long different, @Nullable String example) {
+            this(at, verdict, keys, different, example, null);
         }
     }
 }

@@ -60,13 +60,13 @@ public final class WatchSettings {
      * the same name.
      */
     public WatchSettings copy(@Nullable String name, String url) {
-        URI uri = Http.parseUrl(url, "The address of a copy");
+        URI uri = Http.parseUrl(url, "The --copy URL");
         List<URI> members = name == null ? null : copies.get(name);
         if (members == null) {
             copies.put(validateNewName(name == null ? uri.getRawAuthority() : name), new ArrayList<>(List.of(uri)));
         } else if (members.contains(uri)) {
             throw new IllegalArgumentException(
-                    "The copy " + name + " has an address twice. Expected one for each member");
+                    "Duplicate URL for --copy " + name + ": give each sync process's URL only once");
         } else {
             members.add(uri);
         }
@@ -91,12 +91,12 @@ public final class WatchSettings {
 
     private String validateNewName(String name) {
         if (name.isBlank() || name.length() > MAX_NAME_LENGTH || name.chars().anyMatch(Character::isISOControl)) {
-            throw new IllegalArgumentException("A name has " + name.length() + " characters. Expected 1 to "
-                    + MAX_NAME_LENGTH + " on one line, such as shop=redis://host:6379");
+            throw new IllegalArgumentException("Invalid name (length " + name.length() + "): expected 1 to "
+                    + MAX_NAME_LENGTH + " characters on one line, as in shop=redis://host:6379");
         }
         if (names().contains(name)) {
-            throw new IllegalArgumentException("Two deployments, copies or backups are named " + name
-                    + ". Name each one, such as shop=redis://host:6379");
+            throw new IllegalArgumentException("Duplicate name '" + name
+                    + "': give each deployment, sync job and backup a unique name, as in shop=redis://host:6379");
         }
         return name;
     }

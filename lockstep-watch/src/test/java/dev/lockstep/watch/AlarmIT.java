@@ -45,7 +45,7 @@ class AlarmIT {
                     .asString()
                     .contains(
                             "failover at",
-                            ":" + servers.primary().port() + ", in place of",
+                            ":" + servers.primary().port() + ", replacing",
                             ":" + former.port(),
                             "The outage lasted");
             assertThat(plain.all("/finding/code")).containsOnlyOnce("failover");

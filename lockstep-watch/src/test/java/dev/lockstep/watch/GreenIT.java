@@ -78,7 +78,7 @@ class GreenIT {
                 primary.command("FLUSHDB");
 
                 flush = until(watch, "data-lost", 1).get(0);
-                assertThat(flush.seen()).startsWith("500 keys became 0");
+                assertThat(flush.seen()).endsWith("the key count dropped from 500 to 0");
                 assertThat(watch.get("metrics")).contains("lockstep_data_losses_total{name=\"shop\"} 1.0");
                 each(primary, 300, "'SET', i, 1");
                 untilKeys(watch, 300);
@@ -86,7 +86,7 @@ class GreenIT {
             primary.restartEmpty();
             Acceptance one = new Acceptance("shop", "data-lost", flush.where().replaceFirst(".*, ", ""), null);
             try (Watching watch = watch(servers, all -> all.accept(one))) {
-                assertThat(until(watch, "data-lost", 1).get(0).seen()).startsWith("300 keys became 0");
+                assertThat(until(watch, "data-lost", 1).get(0).seen()).endsWith("the key count dropped from 300 to 0");
                 DeploymentState state = watch.state().deployments().get(0);
                 assertThat(state.accepted())
                         .extracting(each -> each.finding().seen())
@@ -115,7 +115,7 @@ class GreenIT {
 
                 gone.kill();
                 watch.untilDeployment(now ->
-                        now.findings().stream().anyMatch(issue -> issue.seen().contains(" is gone")));
+                        now.findings().stream().anyMatch(issue -> issue.seen().contains(" is missing: it has not been connected")));
             }
             servers.primary().command("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu");
             try (Watching watch = watch(servers, strict)) {
@@ -227,8 +227,8 @@ class GreenIT {
             each(former, 1_500, "'RPUSH', 'list', i");
 
             assertThat(until(watch, "data-lost", 1).get(0).seen())
-                    .startsWith("at least 1,500 writes are lost, and 1 key became 0")
-                    .contains(":" + successor.port() + " took over");
+                    .endsWith("at least 1,500 writes were lost, and the key count went from 1 to 0")
+                    .contains(":" + successor.port() + " was promoted");
         }
     }
 

@@ -14,6 +14,6 @@ class WatchSettingsTest {
                 .copy("large", "http://127.0.0.1:1")
                 .copy("large", "http://127.0.0.1:2");
         assertThat(settings.names()).containsExactly("large");
-        assertThatThrownBy(() -> settings.copy("large", "http://127.0.0.1:1")).hasMessageContaining("an address twice");
+        assertThatThrownBy(() -> settings.copy("large", "http://127.0.0.1:1")).hasMessageContaining("Duplicate URL");
     }
 }

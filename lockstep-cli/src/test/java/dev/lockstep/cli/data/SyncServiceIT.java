@@ -199,7 +199,7 @@ class SyncServiceIT {
             assertThat(busy.err()).contains("Cannot listen on");
             Run malformed = Run.of((line + "port").split(" ", -1));
             assertThat(malformed.code()).isEqualTo(2);
-            assertThat(malformed.err()).contains("is no address to listen on");
+            assertThat(malformed.err()).contains("Invalid listen address");
         }
     }
 }

@@ -29,7 +29,7 @@ class AlarmOptionsTest {
                 "watch", "--config", config.toString(), "--test-alarm", "--alarm-url", "http://127.0.0.1:1/t0ps3cret");
         assertThat(bad.code()).isEqualTo(ExitCode.FAILURE.code());
         assertThat(bad.out())
-                .contains("command: took the test alarm", "json 127.0.0.1:1: failed, because it cannot be reached")
+                .contains("command: test alarm delivered", "json 127.0.0.1:1: test alarm failed: cannot connect")
                 .doesNotContain("t0ps3cret");
     }
 
@@ -38,6 +38,6 @@ class AlarmOptionsTest {
         assertThat(Run.of("watch", "--test-alarm").err()).contains("has no receiver");
         Run run = Run.of("watch", "--test-alarm", "--alarm", "http://127.0.0.1:1/t0ps3cret");
         assertThat(run.code()).isEqualTo(ExitCode.USAGE.code());
-        assertThat(run.err()).contains("Expected FORM=URL").doesNotContain("t0ps3cret");
+        assertThat(run.err()).contains("expected FORM=URL").doesNotContain("t0ps3cret");
     }
 }

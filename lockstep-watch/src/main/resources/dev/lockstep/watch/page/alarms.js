@@ -40,15 +40,13 @@ export function alarmList({ alarms, receivers }) {
 
 /** One alarm, with what became of it at each receiver. */
 function row(deliveries) {
-    const [{ at, name, code, where, summary }] = deliveries;
-    // A summary is "[word] name: code at where: what was seen".
-    const [, word, seen = summary] = summary.replace(` ${name}: ${code} at ${where}: `, '\n').match(/^\[(.+)]\n(.*)/) ?? [];
+    const [{ at, name, code, where, label, seen }] = deliveries;
     return h('tr', { key: `${at} ${code} ${where}` },
         h('td', {}, h('time', { datetime: at }, time(at))),
         h('td', {},
-            h('p', {}, h('b', {}, listed(word && named('alarm', word), name)), ' ', h('code', {}, code)),
+            h('p', {}, h('b', {}, listed(label && named('alarm', label), name)), ' ', h('code', {}, code)),
             h('p', {}, prose(seen)),
-            !seen.includes(where) && where !== name && h('small', {}, prose(where, false))),
+            !seen.includes(where) && where !== name && h('small', {}, where)),
         h('td', {}, deliveries.map(delivery)));
 }
 

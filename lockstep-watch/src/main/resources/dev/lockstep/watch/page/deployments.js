@@ -89,7 +89,7 @@ function shardChoice({ name, shards }, chosen) {
     const option = (value, words) => h('option', { key: value, value, selected: value === (chosen ?? '') }, words);
     return shards.length > 1 && h('select', { id: 'shard', 'aria-label': say('picture.shard'), onchange },
         option('', say('picture.all', { n: shards.length })),
-        shards.map(shard => option(shard.name, prose(shard.label, false))));
+        shards.map(shard => option(shard.name, shard.label)));
 }
 
 /** @param past the history, or whether the request for it has failed */
@@ -110,6 +110,7 @@ export function detail(deployment, past, chosen, now) {
         failover && h('p', { key: 'failover', class: 'notice' },
             h('a', { href: '#events' }, say('deployment.failover', { time: time(failover.at) })),
             h('span', {}, say('deployment.successor', failover))),
+        servers(deployment, now),
         toDo && h('section', { key: 'problems' }, h('h3', {}, say('findings.title')), toDo),
         !narrow.matches && [accepted(deployment), notes(deployment)],
         h('section', { key: 'history', id: 'history' },
@@ -121,7 +122,6 @@ export function detail(deployment, past, chosen, now) {
             past.history && picture(deployment, past.history, lanes, events, troubled, shard),
             !past.history && !past.failed && h('p', { class: 'panel quiet' }, say('picture.loading'))),
         narrow.matches && [accepted(deployment), notes(deployment)],
-        servers(deployment, now),
         limits(deployment),
         eventList(events, deployment));
 }

@@ -1,11 +1,13 @@
 // Findings: what is wrong, what it costs, and the lines that mend it.
 
 import { fold, h } from './dom.js';
-import { badge, firstAndFolded, groupedBy, isLoss, labelOf, narrow, problemsOf } from './parts.js';
+import { acceptedOf, badge, findingsOf, firstAndFolded, groupedBy, isLoss, labelOf, narrow, problemsOf } from './parts.js';
 import { listed, prose, say, time } from './words.js';
 
 // The doctor gives each command a line of its own, and puts "# " before one that is for the reader to decide.
-const SHELL_LINE = /^(# |redis-cli |REDISCLI_AUTH=|lockstep )/;
+const SHELL_LINE = /^(# |redis-cli |REDISCLI_AUTH=|lockstep |for i in )/;
+// ShellText escapes such a command if a shell could act on a part of it despite the "#".
+const ESCAPED = '# eval ';
 const OPTION = /(--accept (?:'.*'|[\w=-]+))/;
 const COPIED_MILLIS = 2000;
 const UNFOLDED_ON_A_PHONE = 1;
@@ -28,12 +30,12 @@ export function losses(deployments) {
 }
 
 export function notes(subject) {
-    const found = subject.findings.filter(finding => finding.severity === 'note');
+    const found = findingsOf(subject).filter(finding => finding.severity === 'note');
     return found.length > 0 && fold('notes', say('findings.notes', { n: found.length }), () => cards(kindsOf(found)));
 }
 
 export function accepted(subject) {
-    const found = (subject.accepted ?? []).map(({ finding, until }) => ({ ...finding, accepted: true, until }));
+    const found = acceptedOf(subject).map(({ finding, until }) => ({ ...finding, accepted: true, until }));
     return found.length > 0 && h('div', { key: 'accepted', class: 'accepted' }, cards(kindsOf(found)));
 }
 
@@ -58,7 +60,7 @@ function view(finding) {
     const underItsName = finding.heading || /^copy-|backup/.test(finding.code);
     const rest = () => [
         h('p', { class: 'about' },
-            !underItsName && h('span', {}, prose(finding.where, false)),
+            !underItsName && h('span', {}, finding.where),
             !finding.heading && h('span', {}, say('finding.since', { time: time(finding.since) })),
             h('code', {}, finding.code)),
         h('dl', {},
@@ -73,6 +75,7 @@ function view(finding) {
         narrow.matches || finding.accepted ? fold('rest', say('finding.rest'), rest) : rest());
 }
 
+/** The first line of a fix is a summary, and the steps are folded below it. */
 function cure(text) {
     const parts = [];
     for (const line of text.split('\n').filter(Boolean)) {
@@ -83,14 +86,29 @@ function cure(text) {
             parts.push({ shell, text: line });
         }
     }
-    return parts.map(part => (part.shell ? shellLines(part.text) : sentences(part.text)));
+    const shown = part => (part.shell ? shellLines(part.text) : sentences(part.text));
+    const [summary, ...steps] = parts;
+    return [summary && shown(summary), steps.length > 0 && fold('steps', say('finding.steps'), () => steps.map(shown))];
 }
 
 const sentences = text => h('p', {}, prose(text).split(OPTION).map((piece, n) => (n % 2 ? h('code', {}, piece) : piece)));
 
+const readable = line => (line.startsWith(ESCAPED) ? `# ${line.slice(ESCAPED.length).replace(/\\(.)/g, '$1')}` : line);
+
+/** Shows the commands without their escapes, but copies them with, so that pasting runs none that is commented out. */
 function shellLines(text) {
-    return h('div', { class: 'shell' },
-        h('pre', { lang: 'en' }, h('code', {}, text)),
+    const lines = text.split('\n');
+    const whole = part => part.startsWith('# ')
+        ? lines.find(line => readable(line) === part) ?? lines.find(line => readable(line).startsWith(part))
+        : null;
+    const oncopy = event => {
+        const selected = String(getSelection()).split('\n');
+        const safe = selected.map(part => whole(part) ?? part);
+        event.clipboardData.setData('text/plain', safe.join('\n'));
+        event.preventDefault();
+    };
+    return h('div', { class: 'shell', oncopy },
+        h('pre', { lang: 'en' }, h('code', {}, lines.map(readable).join('\n'))),
         h('button', { type: 'button', onclick: event => copy(event.currentTarget, text) },
             ['copy', 'copied', 'selected'].map(word => h('span', { class: word }, say(`shell.${word}`)))));
 }

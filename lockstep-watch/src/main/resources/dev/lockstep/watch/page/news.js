@@ -1,5 +1,7 @@
 // Asks watch for the state and for the history, and knows whether the answers are still fresh.
 
+import { choices } from './choices.js';
+
 const STATE_MILLIS = 500;
 const HIDDEN_MILLIS = 5000; // a hidden tab only keeps its title right
 const HISTORY_MILLIS = 5000;
@@ -13,6 +15,8 @@ const ageOf = moment => Math.abs(Date.now() - moment);
 
 export const news = {
     state: null,
+    /** The language of the state's texts. */
+    lang: null,
     /** When the newest state arrived, or else when the page was opened. */
     heardAt: Date.now(),
     /** Whether a newer state has followed the first. The first alone may be the last that a stalled watch made. */
@@ -36,9 +40,13 @@ async function get(path, patience) {
     return response.json();
 }
 
+let wake = () => {};
+
+/** Asks for the state at once if its texts are in another language than the chosen one. */
+export const followLanguage = () => news.lang !== choices().lang && wake();
+
 /** Asks for the state for as long as the page is open, and calls back after each attempt. */
 export async function followState(changed) {
-    let wake = () => {};
     document.addEventListener('visibilitychange', () => {
         wake();
         changed();
@@ -47,10 +55,12 @@ export async function followState(changed) {
     while (!news.refused) {
         let tolerated = FROZEN_MILLIS;
         try {
-            const state = await get('api/v1/state', PATIENCE_MILLIS);
+            const { lang } = choices();
+            const state = await get(lang === 'en' ? 'api/v1/state' : `api/v1/state?lang=${lang}`, PATIENCE_MILLIS);
             news.heardAt = state.at === news.state?.at ? news.heardAt : Date.now();
             news.moving ||= news.state !== null && state.at !== news.state.at;
             news.state = state;
+            news.lang = lang;
         } catch (error) {
             news.refused = error.status === 401;
             tolerated = HICCUP_MILLIS;

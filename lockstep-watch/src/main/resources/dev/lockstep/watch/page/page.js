@@ -7,7 +7,7 @@ import { copyList } from './copies.js';
 import { counted, detail, overview, unchecked } from './deployments.js';
 import { h, show } from './dom.js';
 import { losses } from './findings.js';
-import { followState, news, refreshHistory } from './news.js';
+import { followLanguage, followState, news, refreshHistory } from './news.js';
 import { acceptedProblemsOf, badness, distinctProblemsOf, healthOf, isLoss, narrow, sign, switcher } from './parts.js';
 import { listed, named, say, speak, time } from './words.js';
 
@@ -30,7 +30,7 @@ function draw() {
         h('main', { class: news.lost && 'lost' },
             h('h1', { 'data-health': verdict.health }, sign(verdict.health), verdict.words),
             news.lost && lostNotice(),
-            news.state && h('div', { class: 'facts' }, facts(news.state, chosen))),
+            news.state && h('div', { class: 'facts', 'data-texts': news.lang }, facts(news.state, chosen))),
         footer(news.state));
     announce(verdict);
 }
@@ -135,6 +135,7 @@ function footer(state) {
 }
 
 onChoice(link => {
+    followLanguage();
     draw();
     if (link?.dataset.leadsTo) {
         document.getElementById(link.dataset.leadsTo)?.focus();

@@ -3,7 +3,7 @@
 import { linkTo } from './choices.js';
 import { fold, h } from './dom.js';
 import { isFresh } from './news.js';
-import { named, prose, say } from './words.js';
+import { named, say } from './words.js';
 
 const SIGNS = {
     ok: 'M8 1.5a6.5 6.5 0 1 0 0 13a6.5 6.5 0 0 0 0-13M5.2 8.2l2 2l3.6-4',
@@ -18,7 +18,10 @@ export const narrow = matchMedia('(max-width: 640px)');
 /** Higher is worse. A health that this page does not know counts as a warning. */
 export const badness = health => ({ ok: 0, note: 0, error: 2 })[health] ?? 1;
 
-export const problemsOf = subject => subject.findings.filter(finding => finding.severity !== 'note');
+/** The consequences of an outage that an expected failover will end are left out: the finding about the outage covers them. */
+export const findingsOf = subject => subject.findings.filter(finding => !finding.awaitsFailover);
+
+export const problemsOf = subject => findingsOf(subject).filter(finding => finding.severity !== 'note');
 
 /** Each node of a cluster says that the cluster is down, but that is one problem. */
 export const distinctProblemsOf = subject =>
@@ -26,12 +29,14 @@ export const distinctProblemsOf = subject =>
 
 export const isLoss = finding => finding.code === 'data-lost';
 
-export const acceptedProblemsOf = subject => (subject.accepted ?? []).filter(({ finding }) => finding.severity !== 'note');
+export const acceptedOf = subject => (subject.accepted ?? []).filter(({ finding }) => !finding.awaitsFailover);
+
+export const acceptedProblemsOf = subject => acceptedOf(subject).filter(({ finding }) => finding.severity !== 'note');
 
 /** The name of a shard for people. One that exists no more has only its key. */
 export function labelOf(deployment, name) {
     const shard = deployment.shards.find(each => each.name === name);
-    return shard ? prose(shard.label, false) : say('shard.former', { name });
+    return shard ? shard.label : say('shard.former', { name });
 }
 
 /** A deployment is not called well before the doctor has checked all of it, nor a copy before it answers and has made its full copy. */

@@ -3,7 +3,7 @@
 import { h } from './dom.js';
 import { figure, firstAndFolded, problemsOf } from './parts.js';
 import { mark } from './picture.js';
-import { bytes, duration, listed, named, number, prose, say } from './words.js';
+import { bytes, duration, listed, named, number, say } from './words.js';
 
 const UNFOLDED = 6;
 const isWell = node => ['primary', 'replica', 'hidden'].includes(node.state);
@@ -36,7 +36,7 @@ export function servers(deployment, now) {
 function shardCard(shard, now) {
     const health = ['ok', 'ok', 'warn', 'error'][shard.trouble];
     return h('div', { key: `shard ${shard.name}`, class: 'panel shard', 'data-health': health },
-        h('h4', {}, prose(shard.label, false)),
+        h('h4', {}, shard.label),
         h('ul', {}, shard.nodes.map(node => row(node, detail(node, now)))),
         shard.data && figures(shard.data));
 }
@@ -74,5 +74,5 @@ function row({ address, state, problem }, more) {
         mark(state),
         h('span', { class: 'address' }, address),
         h('span', { class: 'state' }, h('b', {}, named('state', state))),
-        (more || problem) && h('small', {}, listed(more, problem && prose(problem, false))));
+        (more || problem) && h('small', {}, listed(more, problem)));
 }

@@ -1,6 +1,5 @@
 // Says things in the reader's language: sentences from the two tables, and numbers, durations and times.
 
-import { toChinese } from './sentences.js';
 import en from './words-en.js';
 import zh from './words-zh.js';
 
@@ -8,7 +7,8 @@ const LOCALES = { en: 'en-GB', zh: 'zh-CN' };
 const CLOCK = { hour: '2-digit', minute: '2-digit', hourCycle: 'h23' };
 const DAY = { month: 'short', day: 'numeric' };
 // Other first words may be names or settings, whose case matters.
-const PLAIN_START = /^(all|every|it|its|no|primary|replica|sentinel|slots|the|there|they|watch|whether) /;
+const PLAIN_START =
+    /^(a|all|cannot|every|it|its|member|no|periodic|primary|replica|sentinel|shard|slots?|sync job|the|there|they|this|watch|whether) /;
 let chosen = null;
 let formats;
 
@@ -40,13 +40,8 @@ export function named(group, value, blanks) {
     return `${group}.${value}` in en ? say(`${group}.${value}`, blanks) : String(value);
 }
 
-/** A text that watch has made, in English. */
-export function prose(text, capital = true) {
-    if (inChinese()) {
-        return toChinese(text);
-    }
-    return capital ? text.replace(PLAIN_START, word => word[0].toUpperCase() + word.slice(1)) : text;
-}
+/** Starts a text of watch with a capital. Watch has translated it already. */
+export const prose = text => text.replace(PLAIN_START, word => word[0].toUpperCase() + word.slice(1));
 
 /** Joins the parts that are there. */
 export const listed = (...parts) => parts.filter(Boolean).join(' · ');

@@ -1,11 +1,15 @@
 package dev.lockstep.watch.internal.alarm;
 
+import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Message;
 import dev.lockstep.watch.internal.io.Json;
+import dev.lockstep.watch.internal.model.AlarmView;
 import dev.lockstep.watch.internal.model.Issue;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 
@@ -16,17 +20,21 @@ import java.util.stream.Collectors;
  * @param status {@code firing} or {@code resolved}, as in Prometheus; or {@code event}, which is never resolved
  * @param name the monitored deployment, copy or backup
  * @param summary one human-readable line
+ * @param label the word in brackets at the start of the summary: the severity, or why the alarm has ended
  * @param finding the problem; its {@code seen} text describes what was observed
  */
-public record Alarm(int schemaVersion, Instant at, String status, String name, String summary, Issue finding) {
+public record Alarm(
+        int schemaVersion, Instant at, String status, String name, String summary, String label, Issue finding) {
 
     static final String FIRING = "firing";
     static final String RESOLVED = "resolved";
     static final String EVENT = "event";
     static final String TEST = "test";
+    private static final String EXPIRED = "expired";
 
     public Alarm {
         Json.requireFields(at, status, name, summary, finding);
+        label = Objects.requireNonNullElseGet(label, () -> AlarmView.labelOfStored(summary));
     }
 
     /**
@@ -52,7 +60,7 @@ public record Alarm(int schemaVersion, Instant at, String status, String name, S
             long nowMillis) {
         List<Alarm> alarms = new ArrayList<>();
         for (Issue issue : onlyIn(after, before, minSeverity)) {
-            alarms.add(of(nowMillis, FIRING, name, issue.severity(), issue, issue.seen()));
+            alarms.add(of(nowMillis, FIRING, name, issue.severity(), issue));
         }
         for (Issue issue : onlyIn(before, after, minSeverity)) {
             boolean stillActive = after.stream()
@@ -78,52 +86,51 @@ public record Alarm(int schemaVersion, Instant at, String status, String name, S
 
     private static Alarm resolved(String name, Issue issue, List<Issue> accepted, long nowMillis) {
         if (accepted.stream().anyMatch(other -> other.identity().equals(issue.identity()))) {
-            return of(nowMillis, RESOLVED, name, "accepted", issue, issue.seen());
+            return of(nowMillis, RESOLVED, name, "accepted", issue);
         }
         // A data-loss finding ends only because it has aged out, so its text must not suggest a recovery.
-        return issue.isLoss()
-                ? of(
-                        nowMillis,
-                        RESOLVED,
-                        name,
-                        "expired",
-                        issue,
-                        "this alarm ends, which does not mean that the data is back: " + issue.seen())
-                : of(nowMillis, RESOLVED, name, RESOLVED, issue, issue.seen());
+        return of(nowMillis, RESOLVED, name, issue.isLoss() ? EXPIRED : RESOLVED, issue);
     }
 
     static Alarm unwatched(String name, Issue issue, long nowMillis) {
-        return of(nowMillis, RESOLVED, name, "not watched any more", issue, issue.seen());
+        return of(nowMillis, RESOLVED, name, "not watched any more", issue);
     }
 
     static Alarm event(String name, Issue issue, long nowMillis) {
-        return of(nowMillis, EVENT, name, issue.severity(), issue, issue.seen());
+        return of(nowMillis, EVENT, name, issue.severity(), issue);
     }
 
     static Alarm test(long nowMillis) {
-        String seen = "this is a test, and nothing is wrong";
-        Issue issue = new Issue(
-                TEST,
-                "warn",
-                "watch",
-                null,
-                null,
-                seen,
-                "Alarms arrive here",
-                "Nothing to do",
-                Instant.ofEpochMilli(nowMillis));
-        return of(nowMillis, EVENT, "lockstep", TEST, issue, seen);
+        Finding.Text text = new Finding.Text(
+                Message.verbatim("watch"),
+                Message.of("watch.test.problem"),
+                Message.of("watch.test.risk"),
+                Message.of("watch.test.fix"));
+        Issue issue = Issue.of(Finding.of(TEST, Severity.WARN, null, null, text), Instant.ofEpochMilli(nowMillis));
+        return of(nowMillis, EVENT, "lockstep", TEST, issue);
     }
 
-    private static Alarm of(long nowMillis, String status, String name, String label, Issue issue, String text) {
-        String summary = "[" + label + "] " + name + ": " + issue.code() + " at " + issue.where() + ": " + text;
-        return new Alarm(
-                1, Instant.ofEpochMilli(nowMillis), status, name, summary.replaceAll("\\p{Cntrl}+", " "), issue);
+    private static Alarm of(long nowMillis, String status, String name, String label, Issue issue) {
+        String summary = summarize(label, name, issue).toString().replaceAll("\\p{Cntrl}+", " ");
+        return new Alarm(1, Instant.ofEpochMilli(nowMillis), status, name, summary, label, issue);
     }
 
-    /** The bracketed start of the summary, such as {@code [accepted]}. The stored JSON has no separate field for it. */
-    String label() {
-        return summary.substring(0, summary.indexOf(']') + 1);
+    private static Message summarize(String label, String name, Issue issue) {
+        return Message.of("watch.alarm.summary", label, name, issue.code(), issue.text().where(), describe(label, issue));
+    }
+
+    private static Message describe(String label, Issue issue) {
+        Message problem = issue.text().problem();
+        return label.equals(EXPIRED) ? Message.of("watch.alarm.expired", problem) : problem;
+    }
+
+    Message summaryMessage() {
+        return summarize(label, name, finding);
+    }
+
+    /** The end of the summary: what was observed. */
+    Message description() {
+        return describe(label, finding);
     }
 
     boolean hasStatus(String wanted) {

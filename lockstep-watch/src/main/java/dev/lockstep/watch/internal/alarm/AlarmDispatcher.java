@@ -1,6 +1,7 @@
 package dev.lockstep.watch.internal.alarm;
 
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Message;
 import dev.lockstep.watch.internal.io.Threads;
 import dev.lockstep.watch.internal.model.AlarmView;
 import dev.lockstep.watch.internal.model.AlarmView.Delivery;
@@ -115,7 +116,7 @@ public final class AlarmDispatcher implements AutoCloseable {
         for (Map.Entry<String, AlarmReceiver> each : byUniqueName(receivers).entrySet()) {
             DeliveryException failure = deliver(each.getValue(), List.of(Alarm.test(clock.millis())), clock.millis());
             lines.accept(each.getKey() + ": "
-                    + (failure == null ? "took the test alarm" : "failed, because " + failure.getMessage()));
+                    + (failure == null ? "test alarm delivered" : "test alarm failed: " + failure.getMessage()));
             allDelivered &= failure == null;
         }
         return allDelivered;
@@ -196,7 +197,7 @@ public final class AlarmDispatcher implements AutoCloseable {
     }
 
     /** Called once per event, when its measurements are final. The next call of {@link #updateFindings} forwards it. */
-    public synchronized void onEvent(String name, Event event, String shardLabel, long nowMillis) {
+    public synchronized void onEvent(String name, Event event, Message shardLabel, long nowMillis) {
         Alarm alarm = EventAlarm.of(name, event, shardLabel, nowMillis);
         // A failover always raises an alarm, since it implies that the primary was missing, which is an error.
         if (alarm == null || !(event.kind().equals(Event.FAILOVER) || raisesAlarms(alarm.finding()))) {
@@ -283,7 +284,7 @@ public final class AlarmDispatcher implements AutoCloseable {
                     try {
                         step.run();
                     } catch (RuntimeException e) {
-                        LOG.warn("A step of the alarms failed, and the next one follows: {}", e.toString(), e);
+                        LOG.warn("Alarm processing failed; retrying shortly: {}", e.toString(), e);
                         Thread.sleep(RETRY_DELAY_MILLIS);
                     }
                 }
@@ -315,7 +316,7 @@ public final class AlarmDispatcher implements AutoCloseable {
     }
 
     private void send(Outbox outbox) throws InterruptedException {
-        Outbox.Message message = awaitMessage(outbox);
+        Outbox.Batch message = awaitBatch(outbox);
         if (outbox.receiver.isAtMostOnce()) {
             file.save(this::content); // saved without this alarm first, so that a command is not repeated after a crash
         }
@@ -323,7 +324,7 @@ public final class AlarmDispatcher implements AutoCloseable {
         try {
             failure = deliver(outbox.receiver, message.alarms(), clock.millis());
         } catch (InterruptedException ending) {
-            failure = DeliveryException.unavailable("watch is ending", 0);
+            failure = DeliveryException.unavailable(Message.of("watch.delivery.shutdown"), 0);
             Thread.currentThread().interrupt();
         }
         synchronized (this) {
@@ -339,10 +340,10 @@ public final class AlarmDispatcher implements AutoCloseable {
         }
     }
 
-    private synchronized Outbox.Message awaitMessage(Outbox outbox) throws InterruptedException {
+    private synchronized Outbox.Batch awaitBatch(Outbox outbox) throws InterruptedException {
         while (true) {
             AlarmView.Receiver before = outbox.view();
-            Outbox.Message message = outbox.next(clock.millis());
+            Outbox.Batch message = outbox.next(clock.millis());
             if (!before.equals(outbox.view())) {
                 markChanged();
             }
@@ -362,10 +363,10 @@ public final class AlarmDispatcher implements AutoCloseable {
         } catch (DeliveryException e) {
             return e;
         } catch (IOException e) {
-            return DeliveryException.refused(String.valueOf(e.getMessage()));
+            return DeliveryException.refused(Message.from(e));
         } catch (RuntimeException e) { // its message may contain the secret URL
             return DeliveryException.refused(
-                    "the call ended with " + e.getClass().getSimpleName());
+                    Message.of("watch.delivery.exception", e.getClass().getSimpleName()));
         }
     }
 
@@ -387,7 +388,9 @@ public final class AlarmDispatcher implements AutoCloseable {
         view().receivers().stream()
                 .filter(receiver -> receiver.waiting() > 0)
                 .forEach(receiver -> LOG.warn(
-                        "Alarms that wait for {} until the next start: {}", receiver.name(), receiver.waiting()));
+                        "Undelivered alarms for {}: {}. They will be sent when watch next starts",
+                        receiver.name(),
+                        receiver.waiting()));
     }
 
     private synchronized void awaitIdle() throws InterruptedException {

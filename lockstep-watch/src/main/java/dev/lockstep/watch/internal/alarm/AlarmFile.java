@@ -63,17 +63,17 @@ public final class AlarmFile {
             if (content != null && content.format == FORMAT_VERSION) {
                 return content;
             }
-            reason = "it has the format of another release";
+            reason = "unsupported format version";
         } catch (NoSuchFileException none) {
             return null;
         } catch (IOException | JacksonException e) {
-            reason = e instanceof IOException ? e.toString() : "it is damaged";
+            reason = e instanceof IOException ? e.toString() : "the file is corrupt";
         }
-        LOG.warn("Cannot use {} ({}). Alarms that waited are lost, and those that hold are sent again", file, reason);
+        LOG.warn("Cannot load {} ({}). Queued alarms are lost, and active alarms will be sent again", file, reason);
         try {
             Files.move(file, Path.of(file + ".damaged"), REPLACE_EXISTING);
         } catch (IOException e) {
-            LOG.debug("{} stays until it is replaced", file, e);
+            LOG.debug("Cannot rename {}; it will be overwritten", file, e);
         }
         return new Content(FORMAT_VERSION, Map.of(), Map.of(), Map.of(), List.of());
     }
@@ -93,7 +93,7 @@ public final class AlarmFile {
         } catch (IOException e) {
             if (!failing && !Thread.currentThread().isInterrupted()) {
                 LOG.warn(
-                        "Cannot write {} ({}). Alarms are sent meanwhile, but a restart may repeat or lose some",
+                        "Cannot write {} ({}). Alarms are still being sent, but some may be repeated or lost after a restart",
                         file,
                         e.toString());
                 failing = true;

@@ -139,7 +139,7 @@ enum AlarmFormat {
             mac.init(new SecretKeySpec(key.getBytes(UTF_8), mac.getAlgorithm()));
             return Base64.getEncoder().encodeToString(mac.doFinal(text.getBytes(UTF_8)));
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("Every JDK has HmacSHA256", e);
+            throw new IllegalStateException("HmacSHA256 is not available", e);
         }
     }
 
@@ -208,6 +208,6 @@ enum AlarmFormat {
         return Map.of(
                 "summary", ChatFormatter.truncate(alarm.summary(), MAX_DETAIL_LENGTH),
                 "description", alarm.finding().matters(),
-                "cure", fix.length() > MAX_DETAIL_LENGTH ? "See the page of watch" : fix);
+                "cure", fix.length() > MAX_DETAIL_LENGTH ? "See the lockstep watch web page for the fix" : fix);
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.watch.internal.alarm;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.watch.internal.io.Json;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -77,10 +78,10 @@ public interface AlarmReceiver {
                 input.setDaemon(true);
                 input.start();
                 if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
-                    throw new IOException("the command did not end within " + TIMEOUT.toSeconds() + " s");
+                    throw DeliveryException.refused(Message.of("watch.delivery.command-timeout", TIMEOUT.toSeconds()));
                 }
                 if (process.exitValue() != 0) {
-                    throw new IOException("the command ended with exit code " + process.exitValue());
+                    throw DeliveryException.refused(Message.of("watch.delivery.command-failed", process.exitValue()));
                 }
             } finally {
                 var children = process.descendants().toList();
@@ -93,7 +94,7 @@ public interface AlarmReceiver {
 
         private static void writeToStdin(Process process, Alarm alarm) {
             try (OutputStream input = process.getOutputStream()) {
-                input.write(Json.MAPPER.writeValueAsBytes(alarm));
+                input.write(Json.MAPPER.writeValueAsBytes(Json.inEnglish(alarm)));
                 input.write('\n');
             } catch (IOException unread) {
                 // The command may use the variables alone.

@@ -85,9 +85,9 @@ record ChatFormatter(int maxBytes, UnaryOperator<String> escape) {
         }
         List<String> locations =
                 alarms.stream().map(alarm -> alarm.finding().where()).distinct().toList();
-        return " (and " + alarms.size() + " more like it, at "
+        return " (and " + alarms.size() + " more like this, at "
                 + locations.stream().limit(MAX_LOCATIONS).collect(Collectors.joining(", "))
-                + (locations.size() > MAX_LOCATIONS ? " and elsewhere" : "") + "; see the page of watch)";
+                + (locations.size() > MAX_LOCATIONS ? " and elsewhere" : "") + "; see the lockstep watch web page)";
     }
 
     /** At most so many bytes of UTF-8, and no half of a character. */

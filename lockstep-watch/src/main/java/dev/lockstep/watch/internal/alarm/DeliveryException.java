@@ -1,9 +1,10 @@
 package dev.lockstep.watch.internal.alarm;
 
+import dev.lockstep.topology.Message;
 import java.io.IOException;
 
 /** Thrown if a webhook or command did not accept an alarm message. The text contains no secrets. */
-final class DeliveryException extends IOException {
+final class DeliveryException extends IOException implements Message.Carrier {
 
     private static final long serialVersionUID = 1;
 
@@ -13,18 +14,26 @@ final class DeliveryException extends IOException {
     /** The delay that the receiver has requested before the next attempt. */
     final long pauseMillis;
 
-    private DeliveryException(String message, boolean refused, long pauseMillis) {
-        super(message);
+    private final Message reason;
+
+    private DeliveryException(Message message, boolean refused, long pauseMillis) {
+        super(message.toString());
+        this.reason = message;
         this.refused = refused;
         this.pauseMillis = pauseMillis;
     }
 
-    static DeliveryException refused(String message) {
+    @Override
+    public Message localizableMessage() {
+        return reason;
+    }
+
+    static DeliveryException refused(Message message) {
         return new DeliveryException(message, true, 0);
     }
 
     /** The receiver is unreachable or overloaded, and would accept no other message either. */
-    static DeliveryException unavailable(String message, long pauseMillis) {
+    static DeliveryException unavailable(Message message, long pauseMillis) {
         return new DeliveryException(message, false, pauseMillis);
     }
 }

@@ -1,7 +1,12 @@
 package dev.lockstep.watch.internal.alarm;
 
+import dev.lockstep.doctor.Finding;
+import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.watch.internal.model.Event;
 import dev.lockstep.watch.internal.model.Issue;
+import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Locale;
 import java.util.Set;
@@ -19,60 +24,65 @@ final class EventAlarm {
     private EventAlarm() {}
 
     /** Null for an event that raises no alarm. */
-    static @Nullable Alarm of(String name, Event event, String shardLabel, long nowMillis) {
+    static @Nullable Alarm of(String name, Event event, Message shardLabel, long nowMillis) {
         boolean longOutage = event.outageMillis() != null && event.outageMillis() >= LONG_OUTAGE_MILLIS;
         boolean isOutage = event.kind().equals(Event.OUTAGE);
         if (isOutage ? !longOutage : !PRIMARY_CHANGE_KINDS.contains(event.kind())) {
             return null;
         }
-        // The arguments are: code, severity, location, shard, server, description, impact, fix and time.
-        Issue issue = new Issue(
-                event.kind(),
-                longOutage || event.lostBytes() != null ? "error" : "warn",
-                shardLabel,
-                event.shard(),
-                event.server(),
-                isOutage
-                        ? "the primary " + event.server() + " answers again. " + describeOutage(event)
-                        : describeChange(event) + ". " + describeOutage(event) + ". " + describeLoss(event),
-                isOutage
-                        ? "No application could write in that time"
-                        : "Writes that had not reached the new primary are lost",
-                event.kind().equals(Event.SWITCHOVER)
-                        ? "Nothing to do, if it was planned"
-                        : "See in the log of " + (isOutage ? event.server() : event.former())
-                                + " why it stopped, and that it runs again",
-                event.at());
-        return Alarm.event(name, issue, nowMillis);
+        Severity severity = longOutage || event.lostBytes() != null ? Severity.ERROR : Severity.WARN;
+        Finding.Text text = isOutage ? outageText(event, shardLabel) : changeText(event, shardLabel);
+        Finding finding = Finding.of(event.kind(), severity, event.shard(), event.server(), text);
+        return Alarm.event(name, Issue.of(finding, event.at()), nowMillis);
     }
 
-    private static String describeChange(Event event) {
+    private static Finding.Text outageText(Event event, Message where) {
+        return new Finding.Text(
+                where,
+                Message.join(
+                        Separator.PERIOD, Message.of("watch.event.recovered", event.server()), describeOutage(event)),
+                Message.of("watch.event.outage-risk"),
+                checkLog(event.server()));
+    }
+
+    private static Finding.Text changeText(Event event, Message where) {
+        return new Finding.Text(
+                where,
+                Message.join(Separator.PERIOD, describeChange(event), describeOutage(event), describeLoss(event)),
+                Message.of("watch.event.change-risk"),
+                event.kind().equals(Event.SWITCHOVER) ? Message.of("watch.event.planned") : checkLog(event.former()));
+    }
+
+    private static Message checkLog(@Nullable String server) {
+        return Message.of("watch.event.check-log", server);
+    }
+
+    private static Message describeChange(Event event) {
         if (event.server().equals(event.former())) {
-            return (event.kind().equals(Event.NEW_PROCESS) ? "after a failover or a restart, " : "")
-                    + "another primary answers at " + event.server();
+            return event.kind().equals(Event.NEW_PROCESS)
+                    ? Message.of("watch.event.new-process", event.server())
+                    : Message.of("watch.event.moved", event.server());
         }
-        return "the new primary is " + event.server() + ", in place of " + event.former()
-                + (event.kind().equals(Event.FAILOVER) ? ", which stopped answering" : "");
+        return event.kind().equals(Event.FAILOVER)
+                ? Message.of("watch.event.failover", event.server(), event.former())
+                : Message.of("watch.event.switchover", event.server(), event.former());
     }
 
-    private static String describeOutage(Event event) {
+    private static Message describeOutage(Event event) {
         Long millis = event.outageMillis();
         return millis == null
-                ? "No outage was measured"
-                : String.format(Locale.ROOT, "The outage lasted %.1f s", millis / 1e3);
+                ? Message.of("watch.event.no-outage")
+                : Message.of("watch.event.outage", String.format(Locale.ROOT, "%.1f", millis / 1e3));
     }
 
     /** Never claims that nothing was lost, because writes that the former primary accepted after its last poll are unknown. */
-    private static String describeLoss(Event event) {
-        String kept = event.keptUntil() == null
-                ? null
-                : event.keptUntil().truncatedTo(ChronoUnit.SECONDS).toString();
+    private static Message describeLoss(Event event) {
+        Instant kept = event.keptUntil() == null ? null : event.keptUntil().truncatedTo(ChronoUnit.SECONDS);
         if (event.lostBytes() != null) {
-            return "At least " + event.lostBytes() + " bytes of writes are lost"
-                    + (kept == null ? "" : ", but none from before " + kept);
+            return kept == null
+                    ? Message.of("watch.event.lost", event.lostBytes())
+                    : Message.of("watch.event.lost-after", event.lostBytes(), kept);
         }
-        return kept == null
-                ? "What is lost is not known"
-                : "Writes from before " + kept + " are kept, and later ones may be lost";
+        return kept == null ? Message.of("watch.event.loss-unknown") : Message.of("watch.event.preserved", kept);
     }
 }

@@ -1,9 +1,12 @@
 package dev.lockstep.watch.internal.alarm;
 
+import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Message;
 import dev.lockstep.watch.internal.io.Json;
 import dev.lockstep.watch.internal.model.Event;
 import dev.lockstep.watch.internal.model.Issue;
+import dev.lockstep.watch.internal.model.Texts;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -179,17 +182,12 @@ final class FailoverAlarmGrouper {
             return issues;
         }
         Issue first = Collections.min(down, Comparator.comparing(Issue::since));
-        String seen = down.size() == 1 ? first.seen() : down.size() + " nodes take their cluster to be down";
-        Issue merged = new Issue(
-                CLUSTER_DOWN,
-                first.severity(),
-                "the cluster",
-                null,
-                null,
-                seen,
-                first.matters(),
-                first.cure(),
-                first.since());
+        Finding.Text text = new Finding.Text(
+                Texts.location("the cluster"),
+                down.size() == 1 ? first.text().problem() : Message.of("watch.alarm.cluster-down", down.size()),
+                first.text().risk(),
+                first.text().fix());
+        Issue merged = Issue.of(Finding.of(CLUSTER_DOWN, first.level(), null, null, text), first.since());
         return Stream.concat(issues.stream().filter(issue -> !issue.code().equals(CLUSTER_DOWN)), Stream.of(merged))
                 .toList();
     }

@@ -1,10 +1,12 @@
 package dev.lockstep.watch.internal.alarm;
 
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Message;
 import dev.lockstep.watch.internal.io.Json;
 import dev.lockstep.watch.internal.model.AlarmView;
 import dev.lockstep.watch.internal.model.AlarmView.Delivery;
 import dev.lockstep.watch.internal.model.Issue;
+import dev.lockstep.watch.internal.model.Texts;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
@@ -13,6 +15,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -46,7 +49,10 @@ public final class Outbox {
 
     /** A waiting alarm, as it is saved. */
     public record Waiting(
-            Alarm alarm, int attempts, @Nullable String problem) {
+            Alarm alarm,
+            int attempts,
+            @Nullable String problem,
+            @Nullable Message problemMessage) {
         public Waiting {
             Json.requireFields(alarm);
         }
@@ -75,7 +81,7 @@ public final class Outbox {
         private int refusals;
 
         private long lastAttemptMillis;
-        private @Nullable String problem;
+        private @Nullable Message problem;
         private boolean countedAsFailed;
 
         /** Whether the receiver rejects this alarm although it accepts others. */
@@ -92,7 +98,7 @@ public final class Outbox {
      * @param entries the queue entries that it delivers; empty if it only repeats firing alarms
      * @param bypassed the rejected entry that it skips
      */
-    record Message(
+    record Batch(
             List<Alarm> alarms,
             List<QueuedAlarm> entries,
             @Nullable QueuedAlarm bypassed) {}
@@ -107,12 +113,12 @@ public final class Outbox {
 
     private final List<QueuedAlarm> queue = new ArrayList<>();
 
-    private @Nullable Message inFlight;
+    private @Nullable Batch inFlight;
     /** The repeatedly rejected entry that the next message should skip; null if there is none. */
     private @Nullable QueuedAlarm toBypass;
 
     /** The receiver's last error; null after a successful delivery. */
-    private @Nullable String problem;
+    private @Nullable Message problem;
 
     private int consecutiveFailures;
     private long lastCallMillis;
@@ -130,7 +136,7 @@ public final class Outbox {
         for (Waiting each : saved.waiting) {
             QueuedAlarm entry = new QueuedAlarm(each.alarm);
             entry.attempts = each.attempts;
-            entry.problem = each.problem;
+            entry.problem = each.problem == null ? null : Texts.orEnglish(each.problemMessage, each.problem);
             queue.add(entry);
         }
     }
@@ -141,7 +147,7 @@ public final class Outbox {
                 List.copyOf(firingByKey.values()),
                 queue.stream()
                         .filter(each -> !(receiver.isAtMostOnce() && isInFlight(each)))
-                        .map(each -> new Waiting(each.alarm, each.attempts, each.problem))
+                        .map(each -> new Waiting(each.alarm, each.attempts, Objects.toString(each.problem, null), each.problem))
                         .toList());
     }
 
@@ -187,13 +193,13 @@ public final class Outbox {
                 && countQueuedWithKeyOf(alarm) > 1) {
             // Alertmanager sends no notification for an alert that is resolved as it arrives, so add an event.
             queue.add(new QueuedAlarm(
-                    new Alarm(1, alarm.at(), Alarm.EVENT, alarm.name(), alarm.summary(), alarm.finding())));
+                    new Alarm(1, alarm.at(), Alarm.EVENT, alarm.name(), alarm.summary(), alarm.label(), alarm.finding())));
         }
         if (queue.size() > MAX_QUEUED) {
             droppable()
                     .sorted(Comparator.comparing(each -> each.alarm.finding().level()))
                     .limit(MAX_QUEUED / 10)
-                    .forEach(each -> giveUp(each, MAX_QUEUED + " others are waiting"));
+                    .forEach(each -> giveUp(each, Message.of("watch.delivery.queue-full", MAX_QUEUED)));
         }
     }
 
@@ -224,7 +230,7 @@ public final class Outbox {
 
     /** The message that is due, or null. Report its outcome before calling this again. */
     @Nullable
-    Message next(long nowMillis) {
+    Batch next(long nowMillis) {
         QueuedAlarm refused = toBypass;
         toBypass = null;
         // Bypass without delay. After a pause the receiver might have recovered, and would get the alarms out of
@@ -240,11 +246,11 @@ public final class Outbox {
     private void dropObsolete(long nowMillis) {
         droppable()
                 .filter(each -> nowMillis - each.alarm.at().toEpochMilli() >= MAX_AGE_MILLIS)
-                .forEach(each -> giveUp(each, "it has waited for a day"));
+                .forEach(each -> giveUp(each, Message.of("watch.delivery.expired")));
         // A parked alarm must not arrive after a later one about the same finding.
         droppable()
                 .filter(each -> each.parked && countQueuedWithKeyOf(each.alarm) > 1)
-                .forEach(each -> giveUp(each, "a newer one replaces it"));
+                .forEach(each -> giveUp(each, Message.of("watch.delivery.superseded")));
         // Drop resolutions whose firing alarm was neither delivered nor is queued before them.
         Set<List<String>> known = new HashSet<>(firingByKey.keySet());
         List<QueuedAlarm> orphanResolutions = new ArrayList<>();
@@ -259,7 +265,7 @@ public final class Outbox {
     }
 
     /** A message with one other alarm, to test whether the receiver rejects only {@code refused}; null if no other alarm may be sent. */
-    private @Nullable Message messageBypassing(QueuedAlarm refused) {
+    private @Nullable Batch messageBypassing(QueuedAlarm refused) {
         return firstOfEachKey().stream()
                 .filter(each -> !each.parked && !each.equals(refused))
                 .filter(each -> !each.alarm.hasStatus(Alarm.RESOLVED) || firingByKey.containsKey(each.alarm.dedupKey()))
@@ -274,7 +280,7 @@ public final class Outbox {
         return first.values();
     }
 
-    private @Nullable Message nextInOrder(long nowMillis) {
+    private @Nullable Batch nextInOrder(long nowMillis) {
         List<QueuedAlarm> ready = queue.stream().filter(each -> !each.parked).toList();
         // Repeat the firing alarms to Alertmanager when due. Repeats and queued alarms alternate, so that neither
         // starves the other after failures.
@@ -283,7 +289,7 @@ public final class Outbox {
                 && Math.abs(nowMillis - lastRepeatMillis) >= REPEAT_INTERVAL_MILLIS
                 && (ready.isEmpty() || lastRepeatMillis != lastCallMillis)) {
             lastRepeatMillis = nowMillis;
-            return new Message(List.copyOf(firingByKey.values()), List.of(), null);
+            return new Batch(List.copyOf(firingByKey.values()), List.of(), null);
         }
         if (ready.isEmpty()) {
             return queue.stream()
@@ -300,7 +306,7 @@ public final class Outbox {
         return message(ready.subList(0, count), null);
     }
 
-    private Message message(List<QueuedAlarm> batch, @Nullable QueuedAlarm bypassed) {
+    private Batch message(List<QueuedAlarm> batch, @Nullable QueuedAlarm bypassed) {
         List<Alarm> alarms = new ArrayList<>();
         for (QueuedAlarm each : batch) {
             Alarm alarm = each.alarm;
@@ -309,14 +315,14 @@ public final class Outbox {
                     && known != null
                     && known.finding().level() != alarm.finding().level()) {
                 // In Alertmanager the severity is a label, so a new severity is a new alert. Resolve the old alert.
-                alarms.add(new Alarm(1, alarm.at(), Alarm.RESOLVED, known.name(), known.summary(), known.finding()));
+                alarms.add(new Alarm(1, alarm.at(), Alarm.RESOLVED, known.name(), known.summary(), known.label(), known.finding()));
             }
             alarms.add(alarm);
             if (receiver.isAtMostOnce()) {
                 updateFiring(alarm); // a failed command may have had its effect, so it also gets the resolution
             }
         }
-        return new Message(alarms, batch, bypassed);
+        return new Batch(alarms, batch, bypassed);
     }
 
     private void updateFiring(Alarm alarm) {
@@ -327,10 +333,10 @@ public final class Outbox {
         }
     }
 
-    void onDelivered(Message message, long nowMillis) {
+    void onDelivered(Batch message, long nowMillis) {
         finishAttempt(message, nowMillis);
         if (problem != null && !receiver.isAtMostOnce()) {
-            LOG.info("The receiver {} takes alarms again", name);
+            LOG.info("Alarm delivery to {} has recovered", name);
         }
         problem = null;
         consecutiveFailures = 0;
@@ -346,11 +352,11 @@ public final class Outbox {
         }
     }
 
-    void onFailed(Message message, DeliveryException failure, long nowMillis) {
+    void onFailed(Batch message, DeliveryException failure, long nowMillis) {
         finishAttempt(message, nowMillis);
-        String reason = String.valueOf(failure.getMessage());
+        Message reason = failure.localizableMessage();
         if (message.entries.isEmpty() && problem == null) {
-            LOG.warn("The firing alarms could not be repeated to {}, because {}", name, reason);
+            LOG.warn("Cannot resend the firing alarms to {}: {}", name, reason);
         }
         problem = reason;
         for (QueuedAlarm each : message.entries) {
@@ -360,7 +366,7 @@ public final class Outbox {
                 giveUp(each, reason);
             } else if ((failure.refused || each.attempts >= FAILURE_THRESHOLD) && countFailureOnce(each)) {
                 LOG.warn(
-                        "An alarm was not delivered to {}, because {}. Watch keeps trying: {}",
+                        "Cannot deliver an alarm to {}: {}. Will retry: {}",
                         name,
                         reason,
                         each.alarm.summary());
@@ -384,7 +390,7 @@ public final class Outbox {
         }
     }
 
-    private void finishAttempt(Message message, long nowMillis) {
+    private void finishAttempt(Batch message, long nowMillis) {
         inFlight = null;
         lastCallMillis = nowMillis;
         if (message.entries.isEmpty()) {
@@ -396,10 +402,10 @@ public final class Outbox {
         }
     }
 
-    private void giveUp(QueuedAlarm entry, String reason) {
+    private void giveUp(QueuedAlarm entry, Message reason) {
         queue.remove(entry);
         countFailureOnce(entry);
-        LOG.warn("An alarm was not delivered to {}, because {}: {}", name, reason, entry.alarm.summary());
+        LOG.warn("Cannot deliver an alarm to {}: {}. Giving up on: {}", name, reason, entry.alarm.summary());
         entry.problem = entry.problem == null ? reason : entry.problem;
         deliveryLog.accept(delivery(entry, Delivery.FAILED));
     }
@@ -422,7 +428,7 @@ public final class Outbox {
     }
 
     AlarmView.Receiver view() {
-        return new AlarmView.Receiver(name, queue.size(), problem);
+        return new AlarmView.Receiver(name, queue.size(), Objects.toString(problem, null), problem);
     }
 
     /** The newest queued alarms. An alarm without an error of its own shows the receiver's current error. */
@@ -435,6 +441,7 @@ public final class Outbox {
     private Delivery delivery(QueuedAlarm entry, String outcome) {
         Alarm alarm = entry.alarm;
         Issue finding = alarm.finding();
+        Message error = entry.problem == null && consecutiveFailures > 0 ? problem : entry.problem;
         return new Delivery(
                 alarm.at(),
                 alarm.name(),
@@ -446,6 +453,12 @@ public final class Outbox {
                 name,
                 outcome,
                 entry.attempts,
-                entry.problem == null && consecutiveFailures > 0 ? problem : entry.problem);
+                Objects.toString(error, null),
+                alarm.label(),
+                alarm.description().toString(),
+                finding.whereMessage(),
+                alarm.summaryMessage(),
+                error,
+                alarm.description());
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.watch.internal.alarm;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.SecretFile;
 import dev.lockstep.topology.TypedPath;
 import dev.lockstep.watch.internal.io.Http;
@@ -84,7 +85,7 @@ public final class WebhookReceiver implements AlarmReceiver {
                         formatAndAddress.length == 2 && each.optionName().equalsIgnoreCase(formatAndAddress[0]))
                 .findFirst()
                 .orElseThrow(() ->
-                        new IllegalArgumentException("--alarm begins with no form. Expected FORM=URL, with one of "
+                        new IllegalArgumentException("Invalid value for --alarm: expected FORM=URL, where FORM is one of "
                                 + String.join(
                                         ", ",
                                         Arrays.stream(AlarmFormat.values())
@@ -102,13 +103,14 @@ public final class WebhookReceiver implements AlarmReceiver {
             } else if (part[0].equals("secret") && takesSecret && secret == null) {
                 secret = secretSource(option + ": secret", part[1], environment);
             } else {
-                throw new IllegalArgumentException(option + " has " + part[0] + "= after its address. Expected "
-                        + (takesSecret ? "one secret=, and " : "only ") + "header=");
+                throw new IllegalArgumentException("Unexpected " + part[0] + "= after the URL in " + option
+                        + ": only " + (takesSecret ? "one secret= and any number of header= are" : "header= is")
+                        + " allowed");
             }
         }
         if (format == AlarmFormat.PAGERDUTY && secret == null) {
             throw new IllegalArgumentException(
-                    option + " lacks the integration key. Add ,secret=file:PATH or ,secret=env:NAME");
+                    option + " requires an integration key. Add ,secret=file:PATH or ,secret=env:NAME");
         }
         Supplier<String> url = formatAndAddress[1].matches("(?s)(file|env):.*")
                 ? secretSource(option + ":", formatAndAddress[1], environment)
@@ -122,13 +124,13 @@ public final class WebhookReceiver implements AlarmReceiver {
                     .getOrDefault(text.substring("env:".length()), "")
                     .strip();
             if (value.isEmpty()) {
-                throw new IllegalArgumentException(option + " " + text + " is not set, or is empty. Set that variable");
+                throw new IllegalArgumentException(option + " " + text + ": the environment variable is not set or is empty");
             }
             return () -> value;
         }
         if (!text.matches("file:.+")) {
             throw new IllegalArgumentException(option
-                    + " has another form. Expected file:PATH or env:NAME, which keep it out of the process list");
+                    + " must be given as file:PATH or env:NAME, to keep the value out of the process list");
         }
         Path path = TypedPath.of(text.substring("file:".length()));
         SecretFile file = new SecretFile(option, path, "");
@@ -142,7 +144,7 @@ public final class WebhookReceiver implements AlarmReceiver {
         String text = url.get().strip();
         URI uri = Http.parseUrl(
                 UrlCredentials.stripFrom(text),
-                "The address for alarms" + (format == AlarmFormat.JSON ? "" : " to " + format.optionName()));
+                "The alarm URL" + (format == AlarmFormat.JSON ? "" : " for " + format.optionName()));
         Map<String, String> requestHeaders = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
         List<String> secretsToRedact = new ArrayList<>();
         UrlCredentials login = UrlCredentials.parse(text);
@@ -153,8 +155,8 @@ public final class WebhookReceiver implements AlarmReceiver {
         for (Supplier<String> header : headers) {
             Matcher line = HEADER.matcher(header.get());
             if (!line.matches()) {
-                throw new IllegalArgumentException("A header of --alarm " + format.optionName()
-                        + " is malformed. Expected one line in ASCII, such as Authorization: Bearer TOKEN");
+                throw new IllegalArgumentException("Invalid header for --alarm " + format.optionName()
+                        + ": expected a single line of ASCII, such as Authorization: Bearer TOKEN");
             }
             requestHeaders.put(line.group(1), line.group(2));
         }
@@ -181,7 +183,7 @@ public final class WebhookReceiver implements AlarmReceiver {
         try {
             target = resolveTarget();
         } catch (IllegalArgumentException e) {
-            throw DeliveryException.unavailable(String.valueOf(e.getMessage()), 0);
+            throw DeliveryException.unavailable(Message.from(e), 0);
         }
         post(target, format.request(target.uri, target.secret, alarms, nowMillis));
         // Resolve the incident that a test alarm has opened.
@@ -194,7 +196,7 @@ public final class WebhookReceiver implements AlarmReceiver {
                                 AlarmFormat.forPagerDuty(alarms.get(0), Objects.requireNonNull(target.secret), true)));
             } catch (DeliveryException e) {
                 throw DeliveryException.refused(
-                        "the test arrived, but you must resolve its incident yourself: " + e.getMessage());
+                        Message.of("watch.delivery.test-unresolved", e.localizableMessage()));
             }
         }
     }
@@ -204,25 +206,29 @@ public final class WebhookReceiver implements AlarmReceiver {
      * and otherwise as "refused".
      */
     private void post(Target target, AlarmFormat.Request request) throws DeliveryException {
-        String viaProxy = target.proxy == null ? "" : " through the proxy " + target.proxy;
         Http.Response response;
         try {
             response = Http.post(
                     request.uri(),
                     target.headers,
-                    Json.MAPPER.writeValueAsBytes(request.body()),
+                    Json.MAPPER.writeValueAsBytes(Json.inEnglish(request.body())),
                     target.proxy,
                     TIMEOUT);
         } catch (ConnectException e) {
             // These messages name at most the host: no path has been sent.
             Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
+            String detail = cause.getClass().getSimpleName() + ": " + cause.getMessage();
             throw DeliveryException.unavailable(
-                    "it cannot be reached" + viaProxy + " (" + cause.getClass().getSimpleName() + ": "
-                            + cause.getMessage() + ")",
+                    target.proxy == null
+                            ? Message.of("watch.delivery.unreachable", detail)
+                            : Message.of("watch.delivery.unreachable-proxy", target.proxy, detail),
                     0);
         } catch (IOException | IllegalArgumentException e) { // its message may contain the secret URL
+            String detail = e.getClass().getSimpleName();
             throw DeliveryException.refused(
-                    "it gave no answer" + viaProxy + " (" + e.getClass().getSimpleName() + ")");
+                    target.proxy == null
+                            ? Message.of("watch.delivery.no-response", detail)
+                            : Message.of("watch.delivery.no-response-proxy", target.proxy, detail));
         }
         // Path segments and query values may be tokens, so they are redacted from error messages too.
         Stream<String> tokens = Stream.of(

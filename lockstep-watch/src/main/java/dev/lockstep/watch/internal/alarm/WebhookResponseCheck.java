@@ -1,5 +1,7 @@
 package dev.lockstep.watch.internal.alarm;
 
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.watch.internal.io.Http;
 import dev.lockstep.watch.internal.io.Json;
 import java.net.URI;
@@ -59,12 +61,15 @@ final class WebhookResponseCheck {
             return;
         }
         String excerpt = format == AlarmFormat.JSON ? "" : redactedExcerpt(response.body(), json, secrets);
-        String reason = "it answered with status " + response.status()
-                + (code.isIntegralNumber() ? " and code " + code : "")
-                + (!excerpt.isEmpty()
-                        ? ": " + excerpt
-                        : response.status() / 100 == 2 ? ", and did not confirm the message" : "")
-                + (format == sentFormat ? "" : ". Name its form: --alarm " + format.optionName() + "=URL");
+        Message returned = code.isIntegralNumber()
+                ? Message.of("watch.delivery.status-code", response.status(), code)
+                : Message.of("watch.delivery.status", response.status());
+        Message reason = Message.join(
+                Separator.PERIOD,
+                excerpt.isEmpty() && response.status() / 100 == 2
+                        ? Message.of("watch.delivery.unconfirmed", returned)
+                        : Message.join(Separator.COLON, returned, Message.verbatim(excerpt)),
+                format == sentFormat ? Message.EMPTY : Message.of("watch.delivery.format", format.optionName()));
         if (RETRYABLE_STATUSES.contains(response.status())) {
             String seconds = response.retryAfter();
             boolean hasRetryAfter = seconds != null && seconds.matches("\\d{1,9}");

@@ -154,7 +154,8 @@ final class ShardLossDetector {
                 previous.keys(),
                 estimate.keysAfter,
                 estimate.writes,
-                Loss.truncateToSecond(keptUntilMillis));
+                Loss.truncateToSecond(keptUntilMillis),
+                shard.labelMessage());
     }
 
     /** @param expectedKeys how many keys the shard should have at least, unless applications have deleted some */

@@ -106,7 +106,7 @@ final class SlotMoveLossDetector {
         }
         long missing = Math.min(expectedMovedKeys, move.peakKeys - keysAfter);
         // Report a loss if at least half of the expected keys have left, and less than a quarter of those have
-        // arrived. The last two arguments are the lost writes (0 for unknown) and the moment to restore from a backup.
+        // arrived. The number of lost writes is unknown, and so 0.
         return missing >= ShardLossDetector.MIN_SIGNIFICANT_KEYS
                         && missing >= expectedMovedKeys / 2
                         && gained < missing / 4
@@ -119,7 +119,8 @@ final class SlotMoveLossDetector {
                         move.peakKeys,
                         keysAfter,
                         0,
-                        Loss.truncateToSecond(Math.min(move.sample.at(), move.lastMovedAtMillis - SETTLE_MILLIS))))
+                        Loss.truncateToSecond(Math.min(move.sample.at(), move.lastMovedAtMillis - SETTLE_MILLIS)),
+                        move.from.labelMessage()))
                 : Optional.empty();
     }
 

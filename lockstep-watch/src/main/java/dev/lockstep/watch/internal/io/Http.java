@@ -37,7 +37,7 @@ public final class Http {
             boolean isHttp = "http".equalsIgnoreCase(uri.getScheme()) || "https".equalsIgnoreCase(uri.getScheme());
             if (isHttp && uri.getPort() <= LAST_PORT && uri.getRawAuthority() != null) {
                 if (uri.getRawAuthority().contains("@")) {
-                    throw new IllegalArgumentException(description + " is malformed. Expected no user before its host");
+                    throw new IllegalArgumentException(description + " is malformed: it must not contain a username or password");
                 }
                 return uri;
             }
@@ -45,7 +45,7 @@ public final class Http {
             // refused below
         }
         throw new IllegalArgumentException(
-                description + " is malformed. Expected http://HOST:PORT or https://HOST/PATH, without spaces");
+                description + " is malformed: expected http://HOST:PORT or https://HOST/PATH, without spaces");
     }
 
     /** Sends a GET, and stops reading the body after about {@code MAX_BODY_BYTES}. The body is empty unless the status is 200. */
@@ -170,6 +170,6 @@ public final class Http {
     }
 
     private static IOException timedOut() {
-        return new SocketTimeoutException("its answer timed out");
+        return new SocketTimeoutException("HTTP response timed out");
     }
 }

@@ -31,7 +31,7 @@ public record HttpProxy(String host, int port, @Nullable UrlCredentials login) {
         }
         String url = value.contains("://") ? value : "http://" + value;
         if (!url.startsWith("http://")) {
-            throw new IllegalArgumentException(variable + " names another kind of proxy. Expected http://HOST:PORT");
+            throw new IllegalArgumentException("Unsupported proxy type in " + variable + ": expected http://HOST:PORT");
         }
         URI uri = Http.parseUrl(UrlCredentials.stripFrom(url), variable);
         UrlCredentials login = UrlCredentials.parse(url);

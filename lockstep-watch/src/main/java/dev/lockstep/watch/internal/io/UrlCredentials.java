@@ -36,6 +36,6 @@ public record UrlCredentials(String user, String password) {
 
     @Override
     public String toString() {
-        return "a login";
+        return "(credentials hidden)";
     }
 }

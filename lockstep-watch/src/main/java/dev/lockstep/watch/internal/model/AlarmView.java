@@ -1,8 +1,10 @@
 package dev.lockstep.watch.internal.model;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.watch.internal.io.Json;
 import java.time.Instant;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,7 +16,12 @@ public record AlarmView(List<Delivery> alarms, List<Receiver> receivers) {
 
     public static final int MAX_DELIVERIES = 100;
 
-    /** One alarm at one receiver. */
+    /**
+     * One alarm at one receiver. The message fields hold the texts for translation; null if a text is only known in English.
+     *
+     * @param label the word in brackets at the start of the summary
+     * @param seen the end of the summary: what was observed
+     */
     public record Delivery(
             Instant at,
             String name,
@@ -26,7 +33,13 @@ public record AlarmView(List<Delivery> alarms, List<Receiver> receivers) {
             String receiver,
             String outcome,
             int attempts,
-            @Nullable String problem) {
+            @Nullable String problem,
+            String label,
+            String seen,
+            @Nullable Message whereMessage,
+            @Nullable Message summaryMessage,
+            @Nullable Message problemMessage,
+            @Nullable Message seenMessage) {
 
         public static final String SENT = "sent";
         public static final String WAITING = "waiting";
@@ -34,10 +47,26 @@ public record AlarmView(List<Delivery> alarms, List<Receiver> receivers) {
 
         public Delivery {
             Json.requireFields(at, name, status, code, severity, where, summary, receiver, outcome);
+            // Earlier releases stored these only as parts of the summary.
+            label = Objects.requireNonNullElseGet(label, () -> labelOfStored(summary));
+            seen = Objects.requireNonNullElseGet(seen, () -> {
+                String subject = name + ": " + code + " at " + where + ": ";
+                int start = summary.indexOf(subject);
+                return start < 0 ? summary : summary.substring(start + subject.length());
+            });
         }
     }
 
     /** One receiver, and why its last attempt failed. */
     public record Receiver(
-            String name, int waiting, @Nullable String problem) {}
+            String name,
+            int waiting,
+            @Nullable String problem,
+            @Nullable Message problemMessage) {}
+
+    /** The label of an alarm that an earlier release has stored, which has it only in brackets at the start of its summary. */
+    public static String labelOfStored(String summary) {
+        int end = summary.indexOf(']');
+        return end > 0 ? summary.substring(1, end) : "";
+    }
 }

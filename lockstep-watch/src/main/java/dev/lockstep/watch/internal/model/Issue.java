@@ -2,6 +2,8 @@ package dev.lockstep.watch.internal.model;
 
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.watch.internal.io.Json;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -11,7 +13,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,6 +24,8 @@ import org.jspecify.annotations.Nullable;
  * @param seen what was observed
  * @param matters the impact
  * @param cure how to fix it
+ * @param awaitsFailover whether it is only a consequence of an outage that an expected failover will end
+ * @param whereMessage {@code where} for translation, like the next three; null if it is only known as text
  */
 public record Issue(
         String code,
@@ -33,12 +36,31 @@ public record Issue(
         String seen,
         String matters,
         String cure,
-        Instant since) {
+        Instant since,
+        boolean awaitsFailover,
+        @Nullable Message whereMessage,
+        @Nullable Message seenMessage,
+        @Nullable Message mattersMessage,
+        @Nullable Message cureMessage) {
 
     private static final List<String> HEALTH = List.of("ok", "warn", "error");
 
     public Issue {
         Json.requireFields(code, where, seen, matters, cure, since, levelOf(severity));
+    }
+
+    /** An issue whose texts cannot be translated. */
+    public Issue(
+            String code,
+            String severity,
+            String where,
+            @Nullable String shard,
+            @Nullable String server,
+            String seen,
+            String matters,
+            String cure,
+            Instant since) {
+        this(code, severity, where, shard, server, seen, matters, cure, since, false, null, null, null, null);
     }
 
     /** Converts findings to issues, one per identity. An issue that is also in {@code before} keeps its start time. */
@@ -54,7 +76,7 @@ public record Issue(
         return worstFirst(groups.values().stream().map(Issue::merge).toList());
     }
 
-    private static Issue of(Finding finding, Instant since) {
+    public static Issue of(Finding finding, Instant since) {
         return new Issue(
                 finding.code(),
                 finding.severity().name().toLowerCase(Locale.ROOT),
@@ -64,28 +86,27 @@ public record Issue(
                 finding.seen(),
                 finding.matters(),
                 finding.cure(),
-                since);
+                since,
+                finding.awaitsFailover(),
+                finding.text().where(),
+                finding.text().problem(),
+                finding.text().risk(),
+                finding.text().fix());
     }
 
     /** One rule may find several things at one server, such as two settings that differ. */
     private static Issue merge(List<Issue> group) {
         Issue first = group.get(0);
-        String seen = group.stream().map(Issue::seen).collect(Collectors.joining("\n"));
-        String cures = group.stream()
-                .map(Issue::cure)
-                .filter(cure -> !cure.isEmpty())
-                .distinct()
-                .collect(Collectors.joining("\n"));
-        return new Issue(
-                first.code,
-                first.severity,
-                first.where,
-                first.shard,
-                first.server,
-                seen,
-                first.matters,
-                cures,
-                first.since);
+        if (group.size() == 1) {
+            return first;
+        }
+        Finding.Text merged = new Finding.Text(
+                first.text().where(),
+                group.stream().map(each -> each.text().problem()).collect(Message.joining(Separator.LINE)),
+                first.text().risk(),
+                group.stream().map(each -> each.text().fix()).distinct().collect(Message.joining(Separator.LINE)));
+        Finding finding = Finding.of(first.code, first.level(), first.shard, first.server, merged);
+        return of(group.stream().allMatch(Issue::awaitsFailover) ? finding.awaitingFailover() : finding, first.since);
     }
 
     /** Merges lists. Of two issues with the same identity, the first is kept. */
@@ -129,9 +150,21 @@ public record Issue(
         return finding(shard);
     }
 
-    /** Converts it to a finding, with the shard's current name. */
+    /**
+     * Converts it to a finding, with the shard's current name. It drops {@code awaitsFailover}, so that a finding that is carried over does
+     * not stay hidden after the failover.
+     */
     public Finding finding(@Nullable String inShard) {
-        return new Finding(code, level(), where, inShard, server, seen, matters, cure);
+        return new Finding(code, level(), where, inShard, server, seen, matters, cure, text(), false);
+    }
+
+    /** Its texts for translation. */
+    public Finding.Text text() {
+        return new Finding.Text(
+                Texts.orEnglish(whereMessage, where),
+                Texts.orEnglish(seenMessage, seen),
+                Texts.orEnglish(mattersMessage, matters),
+                Texts.orEnglish(cureMessage, cure));
     }
 
     public boolean isLoss() {
@@ -147,7 +180,7 @@ public record Issue(
             case "note" -> Severity.NOTE;
             case "warn" -> Severity.WARN;
             case "error" -> Severity.ERROR;
-            default -> throw new IllegalArgumentException("no severity: " + severity);
+            default -> throw new IllegalArgumentException("Unknown severity: " + severity);
         };
     }
 }

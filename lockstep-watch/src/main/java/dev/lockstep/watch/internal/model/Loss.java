@@ -2,11 +2,13 @@ package dev.lockstep.watch.internal.model;
 
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.watch.internal.io.Json;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A detected data loss in one shard. Stored as JSON.
@@ -16,6 +18,7 @@ import java.util.Locale;
  * @param cause one of the constants below
  * @param writes a lower bound on the lost writes; 0 if only the key count shows the loss
  * @param keptUntil the latest moment to restore from a backup
+ * @param labelMessage {@code label} for translation; null if it is only known as text
  */
 public record Loss(
         Instant at,
@@ -26,7 +29,8 @@ public record Loss(
         long keysBefore,
         long keysAfter,
         long writes,
-        Instant keptUntil) {
+        Instant keptUntil,
+        @Nullable Message labelMessage) {
 
     public static final String CODE = "data-lost";
     public static final Duration RETENTION = Duration.ofDays(1);
@@ -49,7 +53,7 @@ public record Loss(
     }
 
     public Loss withTimeAndShard(Instant moment, String name) {
-        return new Loss(moment, name, label, server, cause, keysBefore, keysAfter, writes, keptUntil);
+        return new Loss(moment, name, label, server, cause, keysBefore, keysAfter, writes, keptUntil, labelMessage);
     }
 
     /**
@@ -58,31 +62,38 @@ public record Loss(
      * @param name the deployment's name
      */
     public Finding finding(String name) {
-        String keys = keysBefore == 1
-                ? String.format(Locale.ROOT, "1 key became %,d", keysAfter)
-                : String.format(Locale.ROOT, "%,d keys became %,d", keysBefore, keysAfter);
-        String lost =
-                writes == 0 ? keys : String.format(Locale.ROOT, "at least %,d writes are lost, and %s", writes, keys);
-        if (writes == 0 && keysAfter >= keysBefore) {
-            lost = String.format(Locale.ROOT, "more than half of the memory is gone, and %s", keys);
-        }
-        String causeText = switch (cause) {
-            case FLUSH -> "primary " + server + " was flushed";
-            case RESTART -> "primary " + server + " came back from a restart without its latest data";
-            case FAILOVER -> "primary " + server + " took over without the latest data";
-            case SLOTS -> "the slots of primary " + server + " went to other shards without their keys";
-            default -> "primary " + server + " lost its data while watch was not running";
-        };
-        return new Finding(
+        Message fix = Message.join(
+                Separator.LINE,
+                Message.of("watch.loss.restore", keptUntil),
+                Message.of("watch.loss.accept", RedisCli.quoted(name + "=" + CODE + " at " + at)));
+        return Finding.of(
                 CODE,
                 Severity.ERROR,
-                label + ", " + at,
                 shard,
                 server,
-                lost + ": " + causeText,
-                "Its replicas follow it, so they lose the same. Applications miss that data, or read older values",
-                "If you have a backup, restore " + keptUntil + " or an earlier moment (docs/backup.md).\n"
-                        + "This finding stays for a day. To end it sooner, start watch with --accept "
-                        + RedisCli.quoted(name + "=" + CODE + " at " + at));
+                new Finding.Text(
+                        Message.of("watch.where.loss", Texts.orEnglish(labelMessage, label), at),
+                        Message.join(Separator.COLON, describeCause(), describeExtent()),
+                        Message.of("watch.loss.risk"),
+                        fix));
+    }
+
+    private Message describeCause() {
+        return switch (cause) {
+            case FLUSH -> Message.of("watch.loss.flush", server);
+            case RESTART -> Message.of("watch.loss.restart", server);
+            case FAILOVER -> Message.of("watch.loss.failover", server);
+            case SLOTS -> Message.of("watch.loss.slots", server);
+            default -> Message.of("watch.loss.unseen", server);
+        };
+    }
+
+    private Message describeExtent() {
+        if (writes != 0) {
+            return Message.of("watch.loss.writes", writes, keysBefore, keysAfter);
+        }
+        return keysAfter >= keysBefore
+                ? Message.of("watch.loss.memory", keysBefore, keysAfter)
+                : Message.of("watch.loss.keys", keysBefore, keysAfter);
     }
 }

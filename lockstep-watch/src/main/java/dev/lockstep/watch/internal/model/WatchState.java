@@ -1,17 +1,19 @@
 package dev.lockstep.watch.internal.model;
 
 import dev.lockstep.doctor.BackupReport;
-import dev.lockstep.doctor.NotChecked;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.watch.CopyState;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A snapshot of everything that {@code Watch} monitors, with the least healthy entries first. It is the JSON of the state endpoint, and the
- * source of the web page and the metrics; docs/json.md explains the fields.
+ * source of the web page and the metrics; docs/json.md explains the fields. A field whose name ends in {@code Message} holds another field's
+ * text for translation, and is not served.
  *
  * @param health {@code ok}, {@code warn} or {@code error}
  * @param examined whether everything has been checked at least once
@@ -48,13 +50,28 @@ public record WatchState(
             boolean examined,
             List<Issue> findings,
             List<Accepted> accepted,
-            List<NotChecked> notChecked,
+            List<SkippedCheck> notChecked,
             Map<Promise, String> unkeptPromises,
             List<String> limits,
             List<ShardState> shards,
             List<SentinelState> sentinels,
             List<Event> events,
-            Totals totals) {}
+            Totals totals,
+            @Nullable Map<Promise, Message> unkeptPromisesMessage,
+            @Nullable List<Message> limitsMessage) {}
+
+    /** A health check that could not be evaluated. */
+    public record SkippedCheck(
+            String code,
+            String where,
+            String why,
+            @Nullable Message whereMessage,
+            @Nullable Message whyMessage) {
+
+        public static SkippedCheck of(String code, Message where, Message why) {
+            return new SkippedCheck(code, where.toString(), why.toString(), where, why);
+        }
+    }
 
     /** One shard, with its primary first. */
     public record ShardState(
@@ -62,7 +79,8 @@ public record WatchState(
             String label,
             List<String> slots,
             @Nullable Data data,
-            List<NodeState> nodes) {}
+            List<NodeState> nodes,
+            @Nullable Message labelMessage) {}
 
     /** A primary's data statistics. A {@code maxBytes} of 0 means no limit. */
     public record Data(
@@ -81,7 +99,8 @@ public record WatchState(
             Instant since,
             @Nullable Long lagBytes,
             @Nullable Long lagMillis,
-            @Nullable String problem) {
+            @Nullable String problem,
+            @Nullable Message problemMessage) {
 
         public static final String PRIMARY = "primary";
         public static final String REPLICA = "replica";
@@ -90,11 +109,24 @@ public record WatchState(
         public static final String NO_ANSWER = "no-answer";
         /** A replica that is visible only in its primary's INFO. */
         public static final String HIDDEN = "hidden";
+
+        public NodeState(
+                String address,
+                String state,
+                Instant since,
+                @Nullable Long lagBytes,
+                @Nullable Long lagMillis,
+                @Nullable Message problem) {
+            this(address, state, since, lagBytes, lagMillis, Objects.toString(problem, null), problem);
+        }
     }
 
     /** One sentinel. */
     public record SentinelState(
-            String address, boolean reachable, @Nullable String problem) {}
+            String address,
+            boolean reachable,
+            @Nullable String problem,
+            @Nullable Message problemMessage) {}
 
     /**
      * Counters of a deployment since this process started.
@@ -151,7 +183,8 @@ public record WatchState(
             @Nullable String url,
             String status,
             @Nullable String silence,
-            @Nullable CopyState state) {
+            @Nullable CopyState state,
+            @Nullable Message silenceMessage) {
 
         public static final String REACHABLE = "answers";
         public static final String UNREACHABLE = "silent";

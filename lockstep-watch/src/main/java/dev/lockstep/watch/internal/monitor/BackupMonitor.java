@@ -1,6 +1,7 @@
 package dev.lockstep.watch.internal.monitor;
 
 import dev.lockstep.doctor.BackupReport;
+import dev.lockstep.topology.Message;
 import dev.lockstep.watch.internal.model.Issue;
 import dev.lockstep.watch.internal.model.Verdict;
 import dev.lockstep.watch.internal.model.WatchState.BackupView;
@@ -67,13 +68,13 @@ public final class BackupMonitor {
             if (elapsedMillis >= INTERVAL_MILLIS) {
                 readStartedAtMillis = nowMillis;
                 pendingRead = CompletableFuture.supplyAsync(reader, executor)
-                        .exceptionally(failure -> BackupReport.unreadable(folder, failure.toString()));
+                        .exceptionally(failure -> BackupReport.unreadable(folder, Message.verbatim(failure.toString())));
             }
         } else if (pendingRead.isDone()) {
             applyReport(pendingRead.join(), nowMillis);
             pendingRead = null;
         } else if (elapsedMillis >= READ_TIMEOUT_MILLIS) {
-            applyReport(BackupReport.unreadable(folder, folder + " has not answered for a minute"), nowMillis);
+            applyReport(BackupReport.unreadable(folder, Message.of("watch.backup.timeout", folder)), nowMillis);
         }
     }
 

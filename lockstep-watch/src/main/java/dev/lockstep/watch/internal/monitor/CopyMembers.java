@@ -1,7 +1,9 @@
 package dev.lockstep.watch.internal.monitor;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.watch.CopyState;
 import dev.lockstep.watch.CopyState.Comparison;
+import dev.lockstep.watch.internal.model.Texts;
 import dev.lockstep.watch.internal.model.WatchState.MemberView;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -28,7 +30,7 @@ final class CopyMembers {
      * @param error why it is unreachable now; null if it is reachable
      */
     record PollResult(
-            String url, @Nullable CopyState state, @Nullable String error) {
+            String url, @Nullable CopyState state, @Nullable Message error) {
 
         @Nullable
         String member() {
@@ -36,7 +38,7 @@ final class CopyMembers {
         }
 
         private MemberView toView(@Nullable String member, String status) {
-            return new MemberView(member, url, status, error, state);
+            return new MemberView(member, url, status, Objects.toString(error, null), state, error);
         }
     }
 
@@ -79,7 +81,7 @@ final class CopyMembers {
         List<MemberView> members = new ArrayList<>();
         resultsByMember.forEach((member, memberResults) -> {
             if (memberResults.isEmpty()) {
-                members.add(new MemberView(member, null, MemberView.MISSING, null, null));
+                members.add(new MemberView(member, null, MemberView.MISSING, null, null, null));
             }
             String status = memberResults.size() > 1 ? MemberView.DUPLICATE : MemberView.REACHABLE;
             memberResults.forEach(result ->
@@ -134,6 +136,7 @@ final class CopyMembers {
         List<CopyState> copying =
                 counted.stream().filter(state -> state.lagMillis() == null).toList();
         boolean endIsKnown = copying.stream().allMatch(state -> state.secondsLeft() != null);
+        Message problem = firstProblem(states);
         return new CopyState(
                 1,
                 states.get(0).from(),
@@ -147,14 +150,20 @@ final class CopyMembers {
                 endIsKnown ? merged(copying, CopyState::secondsLeft, Math::max) : null,
                 copying.isEmpty() ? merged(counted, CopyState::lagBytes, Long::sum) : null,
                 copying.isEmpty() ? merged(counted, CopyState::lagMillis, Math::max) : null,
-                states.stream()
-                        .filter(state -> state.problem() != null)
-                        .map(state -> state.member() == null
-                                ? state.problem()
-                                : "member " + state.member() + ": " + state.problem())
-                        .findFirst()
-                        .orElse(null),
-                comparison(states, members.size()));
+                Objects.toString(problem, null),
+                comparison(states, members.size()),
+                null,
+                problem);
+    }
+
+    private static @Nullable Message firstProblem(List<CopyState> states) {
+        for (CopyState state : states) {
+            if (state.problem() != null) {
+                Message problem = Texts.orEnglish(state.problemMessage(), state.problem());
+                return state.member() == null ? problem : Message.of("watch.copy.member-problem", state.member(), problem);
+            }
+        }
+        return null;
     }
 
     /** Combines one metric over the members; null if none reports it. */
@@ -195,6 +204,7 @@ final class CopyMembers {
                 worst.verdict(),
                 all.stream().mapToLong(Comparison::keys).sum(),
                 all.stream().mapToLong(Comparison::different).sum(),
-                worst.example());
+                worst.example(),
+                worst.exampleMessage());
     }
 }

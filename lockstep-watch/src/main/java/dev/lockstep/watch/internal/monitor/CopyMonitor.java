@@ -1,5 +1,6 @@
 package dev.lockstep.watch.internal.monitor;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.watch.CopyState;
 import dev.lockstep.watch.internal.io.Http;
 import dev.lockstep.watch.internal.io.HttpReply;
@@ -9,7 +10,9 @@ import dev.lockstep.watch.internal.model.WatchState.CopyView;
 import dev.lockstep.watch.internal.model.WatchState.MemberView;
 import dev.lockstep.watch.internal.monitor.CopyMembers.PollResult;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.HttpURLConnection;
+import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.net.UnknownHostException;
 import java.time.Clock;
@@ -34,7 +37,25 @@ public final class CopyMonitor {
     public static final String PATH = "/api/v1/copy";
 
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
-    private static final String NOT_A_SYNC_MESSAGE = "its answer is not that of a sync";
+    private static final Message NOT_A_SYNC_MESSAGE = Message.of("watch.copy.not-sync");
+
+    /** The URL responded, but not with the state of a copy. */
+    private static final class UnexpectedResponseException extends IOException implements Message.Carrier {
+
+        private static final long serialVersionUID = 1;
+
+        private final Message reason;
+
+        UnexpectedResponseException(Message reason, @Nullable Throwable cause) {
+            super(reason.toString(), cause);
+            this.reason = reason;
+        }
+
+        @Override
+        public Message localizableMessage() {
+            return reason;
+        }
+    }
 
     private final String name;
     private final List<URI> urls;
@@ -82,9 +103,20 @@ public final class CopyMonitor {
         try {
             return new PollResult(url.toString(), fetchState(url), null);
         } catch (IOException | RuntimeException e) { // after any failure, the old state must not appear current
-            String reason = e instanceof UnknownHostException ? "its host name does not resolve" : e.getMessage();
-            return new PollResult(url.toString(), before == null ? null : before.state(), String.valueOf(reason));
+            return new PollResult(url.toString(), before == null ? null : before.state(), describe(e));
         }
+    }
+
+    private static Message describe(Exception failure) {
+        if (failure instanceof UnknownHostException) {
+            return Message.of("watch.copy.unknown-host");
+        }
+        if (failure instanceof SocketTimeoutException) {
+            return Message.of("watch.copy.timeout");
+        }
+        return failure instanceof ConnectException && "Connection refused".equals(failure.getMessage())
+                ? Message.of("watch.copy.refused")
+                : Message.from(failure);
     }
 
     private void evaluate(long nowMillis) {
@@ -100,7 +132,7 @@ public final class CopyMonitor {
             view = view(/* reached= */ true, rules.evaluate(state, before, nowMillis), state, members);
         } else {
             List<Issue> issues = members.isEmpty()
-                    ? rules.evaluateUnreachable(first.url() + ": " + first.error(), before, nowMillis)
+                    ? rules.evaluateUnreachable(first.url(), first.error(), before, nowMillis)
                     : rules.evaluateIncomplete(members, state, before, nowMillis);
             view = view(/* reached= */ false, issues, state == null ? view.state() : state, members);
         }
@@ -114,22 +146,23 @@ public final class CopyMonitor {
     private CopyState fetchState(URI url) throws IOException {
         HttpReply reply = Http.get(URI.create(url.toString().replaceFirst("/+$", "") + PATH), token.get(), TIMEOUT);
         if (reply.status() < 0) { // no HTTP
-            throw new IOException(NOT_A_SYNC_MESSAGE);
+            throw new UnexpectedResponseException(NOT_A_SYNC_MESSAGE, null);
         }
         if (reply.status() != HttpURLConnection.HTTP_OK) {
-            throw new IOException(
+            throw new UnexpectedResponseException(
                     reply.status() == HttpURLConnection.HTTP_UNAUTHORIZED
-                            ? "it wants a token. Give watch the same --token-file as the copy"
-                            : "it answers with status " + reply.status() + ", expected the --listen address of a sync");
+                            ? Message.of("watch.copy.token")
+                            : Message.of("watch.copy.status", reply.status()),
+                    null);
         }
         try {
             CopyState state = Json.MAPPER.readValue(reply.body(), CopyState.class);
             if (state == null) {
-                throw new IOException(NOT_A_SYNC_MESSAGE);
+                throw new UnexpectedResponseException(NOT_A_SYNC_MESSAGE, null);
             }
             return state;
         } catch (JacksonException e) {
-            throw new IOException(NOT_A_SYNC_MESSAGE, e);
+            throw new UnexpectedResponseException(NOT_A_SYNC_MESSAGE, e);
         }
     }
 }

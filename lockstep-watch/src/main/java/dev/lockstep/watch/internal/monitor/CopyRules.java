@@ -2,9 +2,12 @@ package dev.lockstep.watch.internal.monitor;
 
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.watch.CopyState;
 import dev.lockstep.watch.CopyState.Comparison;
 import dev.lockstep.watch.internal.model.Issue;
+import dev.lockstep.watch.internal.model.Texts;
 import dev.lockstep.watch.internal.model.WatchState.MemberView;
 import java.time.Duration;
 import java.time.Instant;
@@ -36,7 +39,8 @@ public final class CopyRules {
 
     public static final List<String> CODES = List.of(UNREACHABLE, INCOMPLETE, HINDERED, BEHIND, DIFFERS, UNVERIFIED);
 
-    private final String where;
+    private final Message where;
+    private final Message job;
     private final Duration maxLag;
     private final Map<String, Long> firstSeenMillisByCode = new HashMap<>();
 
@@ -44,7 +48,8 @@ public final class CopyRules {
     private @Nullable Instant firstFailure;
 
     public CopyRules(String name, Duration maxLag) {
-        this.where = "the copy " + name;
+        this.where = Message.of("watch.where.copy", name);
+        this.job = Message.of("watch.copy.job", name);
         this.maxLag = maxLag;
     }
 
@@ -59,9 +64,9 @@ public final class CopyRules {
             findings.add(finding(
                     HINDERED,
                     Severity.ERROR,
-                    where + " makes no progress: " + state.problem(),
-                    "The target gets no new writes. If the spool fills up, everything must be copied again.",
-                    "Remove the cause. The copy then goes on by itself."));
+                    Message.of("watch.copy.hindered", job, Texts.orEnglish(state.problemMessage(), state.problem())),
+                    Message.of("watch.copy.hindered.risk"),
+                    Message.of("watch.copy.hindered.fix")));
         }
         Long lagMillis = state.lagMillis();
         if (lagMillis == null || state.problem() != null) {
@@ -70,9 +75,9 @@ public final class CopyRules {
             findings.add(finding(
                     BEHIND,
                     Severity.WARN,
-                    String.format(Locale.ROOT, "%s is %.1f s behind its source", where, lagMillis / 1e3),
-                    "Readers of the target get old data. If the source is lost now, the target lacks the latest writes.",
-                    "Raise or remove the copy's --rate, and check the load of the target and of the network."));
+                    Message.of("watch.copy.behind", job, String.format(Locale.ROOT, "%.1f", lagMillis / 1e3)),
+                    Message.of("watch.copy.behind.risk"),
+                    Message.of("watch.copy.behind.fix")));
         }
         findings.addAll(checkComparison(state.comparison(), previous));
         return findings;
@@ -89,15 +94,15 @@ public final class CopyRules {
         return List.of(finding(
                 DIFFERS,
                 Severity.ERROR,
-                String.format(
-                        Locale.ROOT,
-                        "%,d of %,d keys of %s differ from the source%s",
-                        last.different(),
-                        last.keys(),
-                        where,
-                        last.example() == null ? "" : ", such as " + last.example()),
-                "The target is no true copy. Another client may write to it, or it may evict keys.",
-                "Run lockstep verify with the copy's --from and --to. It names each key that differs."));
+                last.example() == null
+                        ? Message.of("watch.copy.differs", job, last.different(), last.keys())
+                        : Message.of("watch.copy.differs-example", job, last.different(), last.keys(), example(last)),
+                Message.of("watch.copy.differs.risk"),
+                Message.of("watch.copy.differs.fix")));
+    }
+
+    private static Message example(Comparison comparison) {
+        return Texts.orEnglish(comparison.exampleMessage(), Objects.requireNonNullElse(comparison.example(), ""));
     }
 
     /** A failover may break one comparison, so only the second failure in a row counts. */
@@ -109,10 +114,9 @@ public final class CopyRules {
             findings.add(finding(
                     UNVERIFIED,
                     Severity.WARN,
-                    "the comparisons of " + where + " keep failing"
-                            + (last.example() == null ? "" : ": " + last.example()),
-                    "Nobody would notice if the target differed from the source.",
-                    "Remove the cause, which the copy's log names. The copy tries again within five minutes."));
+                    Message.join(Separator.COLON, Message.of("watch.copy.unverified", job), example(last)),
+                    Message.of("watch.copy.unverified.risk"),
+                    Message.of("watch.copy.unverified.fix")));
         }
         return findings;
     }
@@ -125,8 +129,8 @@ public final class CopyRules {
     }
 
     /** The copy does not answer, so watch cannot tell whether its problems are gone. It keeps the earlier findings. */
-    public List<Issue> evaluateUnreachable(String reason, List<Issue> previous, long nowMillis) {
-        return mergeWithPrevious(List.of(unreachable(where, reason)), Set.of(), previous, nowMillis);
+    public List<Issue> evaluateUnreachable(String url, @Nullable Message reason, List<Issue> previous, long nowMillis) {
+        return mergeWithPrevious(List.of(unreachable(job, url, reason)), Set.of(), previous, nowMillis);
     }
 
     /**
@@ -140,16 +144,16 @@ public final class CopyRules {
         List<Finding> findings =
                 new ArrayList<>(reachableState == null ? List.of() : findProblems(reachableState, previous));
         for (MemberView member : members) {
-            String subject = member.member() == null ? where : "member " + member.member() + " of " + where;
+            Message subject = member.member() == null ? job : Message.of("watch.copy.member", member.member(), job);
             switch (member.status()) {
                 case MemberView.UNREACHABLE ->
-                    findings.add(unreachable(subject, member.url() + ": " + member.silence()));
-                case MemberView.MISSING -> findings.add(membershipFinding(subject + " is missing"));
+                    findings.add(unreachable(subject, member.url(), member.silenceMessage()));
+                case MemberView.MISSING -> findings.add(membershipFinding(Message.of("watch.copy.member-missing", subject)));
                 case MemberView.DUPLICATE ->
-                    findings.add(membershipFinding(subject + " is there twice, once at " + member.url()));
+                    findings.add(membershipFinding(Message.of("watch.copy.member-duplicate", subject, member.url())));
                 case MemberView.FOREIGN ->
                     findings.add(
-                            membershipFinding("the sync at " + member.url() + " does not fit the members of " + where));
+                            membershipFinding(Message.of("watch.copy.member-foreign", member.url(), job)));
                 default -> {}
             }
         }
@@ -157,22 +161,22 @@ public final class CopyRules {
                 findings, reachableState == null ? Set.of() : Set.of(UNREACHABLE, INCOMPLETE), previous, nowMillis);
     }
 
-    private Finding unreachable(String subject, String reason) {
+    private Finding unreachable(Message subject, @Nullable String url, @Nullable Message reason) {
         return finding(
                 UNREACHABLE,
                 Severity.ERROR,
-                subject + " does not answer at " + reason,
-                "If the copy has stopped, the target gets no new writes.",
-                "Read the copy's log, and start it again. It continues where it was.");
+                Message.of("watch.copy.unreachable", subject, url, reason),
+                Message.of("watch.copy.unreachable.risk"),
+                Message.of("watch.copy.unreachable.fix"));
     }
 
-    private Finding membershipFinding(String description) {
+    private Finding membershipFinding(Message description) {
         return finding(
                 INCOMPLETE,
                 Severity.ERROR,
                 description,
-                "Some slots may get no new writes at the target, and a cut-over needs every member.",
-                "Run each member once, all with the same number of members. Give watch the address of each under one name.");
+                Message.of("watch.copy.members.risk"),
+                Message.of("watch.copy.members.fix"));
     }
 
     /** Adds the previous findings to the fresh ones, except those whose code was found again or is in {@code recheckedCodes}. */
@@ -202,8 +206,8 @@ public final class CopyRules {
         return Issue.fromFindings(previous, findings, nowMillis);
     }
 
-    private Finding finding(String code, Severity severity, String description, String impact, String fix) {
-        return new Finding(code, severity, where, null, null, description, impact, fix);
+    private Finding finding(String code, Severity severity, Message description, Message impact, Message fix) {
+        return Finding.of(code, severity, null, null, new Finding.Text(where, description, impact, fix));
     }
 
     /** Whether a comparison ended with an error. Its counts then say nothing about the keys. */

@@ -1,6 +1,6 @@
 package dev.lockstep.watch.internal.monitor;
 
-import dev.lockstep.doctor.NotChecked;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
@@ -9,6 +9,7 @@ import dev.lockstep.watch.internal.history.History;
 import dev.lockstep.watch.internal.model.Event;
 import dev.lockstep.watch.internal.model.Loss;
 import dev.lockstep.watch.internal.model.WatchState;
+import dev.lockstep.watch.internal.model.WatchState.SkippedCheck;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -33,7 +34,7 @@ final class DataMonitor {
     private final History history;
 
     private final DataSampleBuffer samples;
-    private final Map<String, NotChecked> notChecked = new LinkedHashMap<>();
+    private final Map<String, SkippedCheck> notChecked = new LinkedHashMap<>();
 
     /** By shard: since when its primary has been reachable without delivering a sample. */
     private final Map<String, Long> awaitingSampleSinceMillis = new HashMap<>();
@@ -65,18 +66,20 @@ final class DataMonitor {
             if (primary != null && nowMillis - restartedAtMillis < Loss.RETENTION.toMillis()) {
                 notChecked.put(
                         shard.name(),
-                        new NotChecked(
+                        SkippedCheck.of(
                                 Loss.CODE,
-                                primary.address().toString(),
-                                "it restarted at " + Loss.truncateToSecond(restartedAtMillis)
-                                        + ", and does not show whether its files had its last changes"));
+                                Message.verbatim(primary.address().toString()),
+                                Message.of("watch.skipped.restart", Loss.truncateToSecond(restartedAtMillis))));
             }
         } else if (data != null
                 || nowMillis - awaitingSampleSinceMillis.computeIfAbsent(shard.name(), first -> nowMillis)
                         >= SAMPLE_GRACE_MILLIS) {
             notChecked.put(
                     shard.name(),
-                    new NotChecked(Loss.CODE, primary.address().toString(), "its INFO does not count its keys"));
+                    SkippedCheck.of(
+                            Loss.CODE,
+                            Message.verbatim(primary.address().toString()),
+                            Message.of("watch.skipped.no-key-count")));
         }
         return data;
     }
@@ -127,7 +130,7 @@ final class DataMonitor {
                         || last.process().equals(primary.runId()));
     }
 
-    List<NotChecked> notChecked() {
+    List<SkippedCheck> notChecked() {
         return List.copyOf(notChecked.values());
     }
 

@@ -2,12 +2,14 @@ package dev.lockstep.watch.internal.monitor;
 
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.HiddenReplica;
+import dev.lockstep.doctor.NotChecked;
 import dev.lockstep.doctor.Observation;
 import dev.lockstep.doctor.Observatory;
 import dev.lockstep.doctor.Promises;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.doctor.internal.NoPrimary;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.NodeReport;
@@ -21,11 +23,13 @@ import dev.lockstep.topology.Topology;
 import dev.lockstep.watch.internal.history.History;
 import dev.lockstep.watch.internal.model.Event;
 import dev.lockstep.watch.internal.model.Issue;
+import dev.lockstep.watch.internal.model.Texts;
 import dev.lockstep.watch.internal.model.Verdict;
 import dev.lockstep.watch.internal.model.WatchState.DeploymentState;
 import dev.lockstep.watch.internal.model.WatchState.NodeState;
 import dev.lockstep.watch.internal.model.WatchState.SentinelState;
 import dev.lockstep.watch.internal.model.WatchState.ShardState;
+import dev.lockstep.watch.internal.model.WatchState.SkippedCheck;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
@@ -173,7 +177,8 @@ public final class DeploymentMonitor {
                     shard.label(),
                     shard.slots().stream().map(SlotRange::brief).toList(),
                     data.updateShard(shard, nowMillis),
-                    nodes));
+                    nodes,
+                    shard.labelMessage()));
         }
         shards = List.copyOf(states);
         shards.stream()
@@ -240,15 +245,47 @@ public final class DeploymentMonitor {
 
     /** Returns the doctor's issues, plus those that need observation over time, such as lag and data loss. */
     public List<Issue> issues(DoctorScheduler doctor, long nowMillis) {
-        List<Finding> findings = new ArrayList<>(replicaRules.findings());
+        List<Issue> diagnosed = doctor.issues();
+        List<Finding> early = unreachablePrimaryFindings(nowMillis);
+        Set<String> failingOver = shardsAwaitingFailover(diagnosed, early);
+        List<Finding> findings = new ArrayList<>();
+        for (Finding finding : replicaRules.findings()) {
+            findings.add(failingOver.contains(finding.shard()) ? finding.awaitingFailover() : finding);
+        }
         history.data.losses().forEach(loss -> findings.add(loss.finding(name)));
         doctor.overdueFinding().ifPresent(findings::add);
-        findings.addAll(unreachablePrimaryFindings(nowMillis));
+        findings.addAll(early);
         ownIssues = findings.isEmpty()
                 ? List.of()
-                : Issue.fromFindings(Issue.union(doctor.issues(), ownIssues), findings, nowMillis);
+                : Issue.fromFindings(Issue.union(diagnosed, ownIssues), findings, nowMillis);
         knownReplicas = replicaRules.knownReplicas();
-        return ownIssues.isEmpty() ? doctor.issues() : Issue.union(doctor.issues(), ownIssues);
+        return ownIssues.isEmpty() ? diagnosed : Issue.union(diagnosed, ownIssues);
+    }
+
+    /** The shards without a primary for which the doctor expects a failover, or has no diagnosis yet. */
+    static Set<String> shardsAwaitingFailover(List<Issue> diagnosed, List<Finding> early) {
+        Set<String> names = new HashSet<>();
+        // A finding about the whole deployment is a diagnosis for every shard.
+        if (diagnosed.stream().noneMatch(issue -> issue.code().equals(NoPrimary.CODE) && issue.shard() == null)) {
+            early.stream().map(Finding::shard).filter(Objects::nonNull).forEach(names::add);
+        }
+        for (Issue issue : diagnosed) {
+            String shard = issue.shard();
+            if (shard != null && issue.code().equals(NoPrimary.CODE)) {
+                if (issue.finding().failoverExpected()) {
+                    names.add(shard);
+                } else {
+                    names.remove(shard);
+                }
+            }
+        }
+        return names;
+    }
+
+    /** Whether a shard has lost its primary, and the advice about it is missing or will soon be out of date. */
+    boolean awaitsFailover(List<Issue> diagnosed, long nowMillis) {
+        return !shardsAwaitingFailover(diagnosed, unreachablePrimaryFindings(nowMillis))
+                .isEmpty();
     }
 
     /**
@@ -265,15 +302,10 @@ public final class DeploymentMonitor {
                     && history.stateSinceMillis(primary.address().toString(), nowMillis)
                             <= nowMillis - PRIMARY_DOWN_AFTER_MILLIS) {
                 String address = primary.address().toString();
-                findings.add(new Finding(
-                        NoPrimary.CODE,
-                        Severity.ERROR,
-                        address,
-                        shard.name(),
-                        address,
-                        NoPrimary.describe("", primary),
-                        NoPrimary.IMPACT,
-                        NoPrimary.FIX));
+                boolean cluster = observation.watcher().deployment().mode() == Deployment.Mode.CLUSTER;
+                Finding.Text text = new Finding.Text(
+                        Message.verbatim(address), NoPrimary.describe(shard, cluster), NoPrimary.RISK, NoPrimary.FIX);
+                findings.add(Finding.of(NoPrimary.CODE, Severity.ERROR, shard.name(), address, text));
             }
         }
         return findings;
@@ -335,14 +367,14 @@ public final class DeploymentMonitor {
         if (hidden.isPresent()) {
             HiddenReplica replica = hidden.get();
             return new NodeState(
-                    address, state, since, replica.lagBytes(), lagMillis(replica, primary), replica.explanation());
+                    address, state, since, replica.lagBytes(), lagMillis(replica, primary), replica.explanationMessage());
         }
         if (primary == null
                 || node.equals(primary)
                 || !primary.reachable()
                 || !node.reachable()
                 || node.info() == null) {
-            return new NodeState(address, state, since, null, null, node.problem());
+            return new NodeState(address, state, since, null, null, node.problemMessage());
         }
         OffsetLog replicaLog = offsetLogOf(node.address());
         OffsetLog primaryLog = offsetLogOf(primary.address());
@@ -397,7 +429,7 @@ public final class DeploymentMonitor {
             NodeAddress primary = detector.checkFirstWrite(nowMillis);
             if (primary != null) {
                 // suspect() triggers an immediate poll; the text is for the log.
-                observation.watcher().suspect(primary, "its first write ends an outage");
+                observation.watcher().suspect(primary, "waiting for its first write after the failover");
                 waiting = true;
             }
         }
@@ -410,12 +442,21 @@ public final class DeploymentMonitor {
                 shuttingDown || failoverDetectors.values().stream().noneMatch(detector -> detector.isMeasuring(event)));
     }
 
-    public String label(String shard) {
-        return shards.stream()
+    public Message label(String shard) {
+        return topology.shards().stream()
                 .filter(each -> each.name().equals(shard))
-                .map(ShardState::label)
+                .map(Shard::labelMessage)
                 .findFirst()
-                .orElse(shard);
+                .orElse(Message.verbatim(shard));
+    }
+
+    private SkippedCheck skipped(NotChecked check) {
+        Message where = topology.shards().stream()
+                .filter(shard -> shard.label().equals(check.where()))
+                .map(Shard::labelMessage)
+                .findFirst()
+                .orElse(Texts.location(check.where()));
+        return SkippedCheck.of(check.code(), where, check.whyMessage());
     }
 
     public int serverCount() {
@@ -429,8 +470,9 @@ public final class DeploymentMonitor {
 
     public DeploymentState state(Verdict verdict, DoctorScheduler doctor) {
         List<SentinelState> sentinels = observation.watcher().sentinels().stream()
-                .map(view -> new SentinelState(view.address().toString(), view.reachable(), view.problem()))
+                .map(view -> new SentinelState(view.address().toString(), view.reachable(), view.problem(), view.problemMessage()))
                 .toList();
+        List<Message> limitations = limitations();
         return new DeploymentState(
                 name,
                 uri,
@@ -441,27 +483,27 @@ public final class DeploymentMonitor {
                 doctor.isExamined(),
                 verdict.findings(),
                 verdict.accepted(),
-                Stream.concat(data.notChecked().stream(), doctor.notChecked().stream())
+                Stream.concat(data.notChecked().stream(), doctor.notChecked().stream().map(this::skipped))
                         .toList(),
                 topology.unkeptPromises(),
-                limitations(),
+                limitations.stream().map(Message::toString).toList(),
                 shards,
                 sentinels,
                 history.events(RECENT_EVENTS, 0),
-                history.totals());
+                history.totals(),
+                topology.unkeptPromiseMessages(),
+                limitations);
     }
 
     /** Sentences for the user: which client guarantees do not hold here, and which failovers cannot be detected. */
-    private List<String> limitations() {
-        List<String> limitations = new ArrayList<>(Promises.describe(topology.unkeptPromises()));
+    private List<Message> limitations() {
+        List<Message> limitations = new ArrayList<>(Promises.describeMessages(topology.unkeptPromiseMessages()));
         if (topology.unkeptPromises().containsKey(Promise.LOSSES_REPORTED)) {
             boolean hasRunIds = topology.shards().stream().flatMap(Shard::nodes).anyMatch(node -> node.runId() != null);
             limitations.add(
                     hasRunIds
-                            ? "Watch sees a failover there only if the run_id changes, and cannot tell it from a restart."
-                                    + " It does not see what a failover loses."
-                            : "Watch cannot see a failover there, since the endpoint shows neither a history nor a run_id."
-                                    + " It sees only whether the endpoint answers.");
+                            ? Message.of("watch.limit.run-id")
+                            : Message.of("watch.limit.no-run-id"));
         }
         return limitations;
     }

@@ -6,11 +6,13 @@ import dev.lockstep.doctor.Observation;
 import dev.lockstep.doctor.Report;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.doctor.Snapshot;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.watch.internal.history.History;
 import dev.lockstep.watch.internal.model.Issue;
+import dev.lockstep.watch.internal.model.Texts;
 import java.time.Clock;
 import java.util.List;
 import java.util.Optional;
@@ -33,6 +35,7 @@ public final class DoctorScheduler {
     private static final Logger LOG = LoggerFactory.getLogger(DoctorScheduler.class);
 
     private static final long MIN_INTERVAL_MILLIS = 2_000;
+    private static final long FAILOVER_INTERVAL_MILLIS = 1_000;
     private static final long INTERVAL_MILLIS_PER_SERVER = 300;
     private static final long CHANGE_DELAY_MILLIS_PER_SERVER = 10;
 
@@ -128,6 +131,9 @@ public final class DoctorScheduler {
             delayMillis = ownServers * CHANGE_DELAY_MILLIS_PER_SERVER;
         } else if (topology.version() == 0) {
             delayMillis = MIN_INTERVAL_MILLIS;
+        } else if (monitor.awaitsFailover(issues, nowMillis)) {
+            // The advice to wait counts down, and turns into manual steps once the failover is overdue.
+            delayMillis = Math.max(FAILOVER_INTERVAL_MILLIS, ownServers * CHANGE_DELAY_MILLIS_PER_SERVER);
         } else {
             delayMillis = intervalMillis;
         }
@@ -189,7 +195,7 @@ public final class DoctorScheduler {
             }
         } catch (RuntimeException e) {
             if (!Thread.currentThread().isInterrupted()) {
-                LOG.warn("An examination failed, and will be repeated: {}", e.toString(), e);
+                LOG.warn("Health check failed and will be retried: {}", e.toString(), e);
             }
         } finally {
             stateCheckedAtMillis = clock.millis();
@@ -211,15 +217,16 @@ public final class DoctorScheduler {
     Optional<Finding> overdueFinding() {
         return millisSinceSuccess.get() < intervalMillis + OVERDUE_MILLIS
                 ? Optional.empty()
-                : Optional.of(new Finding(
+                : Optional.of(Finding.of(
                         NOT_EXAMINED,
                         Severity.WARN,
-                        "the deployment",
                         null,
                         null,
-                        "watch has not been able to examine the deployment for more than a minute",
-                        "Its findings are old, and a new problem raises no alarm",
-                        "Read the log of watch, and check its load. Run lockstep doctor to see the present state"));
+                        new Finding.Text(
+                                Texts.location("the deployment"),
+                                Message.of("watch.not-examined.problem"),
+                                Message.of("watch.not-examined.risk"),
+                                Message.of("watch.not-examined.fix"))));
     }
 
     boolean isExamined() {

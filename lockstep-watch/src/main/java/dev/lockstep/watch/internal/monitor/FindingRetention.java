@@ -4,6 +4,7 @@ import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.NotChecked;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.doctor.internal.NoPrimary;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
@@ -78,7 +79,24 @@ final class FindingRetention {
                 found.stream()
                         .filter(finding -> !repeatsOutage(finding, outages))
                         .toList(),
-                kept.stream());
+                kept.stream().map(old -> withCurrentAdvice(old, found)));
+    }
+
+    /** The advice to wait for a failover is only valid when it is given, so a retained outage gets the advice of the latest check. */
+    private Issue withCurrentAdvice(Issue old, List<Finding> found) {
+        if (!old.finding().failoverExpected()) {
+            return old;
+        }
+        Shard shard = shardByAddress.get(old.server());
+        Message fix = found.stream()
+                .filter(finding -> finding.code().equals(NoPrimary.CODE))
+                .filter(finding -> shard != null && shard.name().equals(finding.shard()))
+                .map(finding -> finding.text().fix())
+                .findFirst()
+                .orElse(NoPrimary.FIX);
+        Finding.Text text = old.text();
+        Finding.Text updated = new Finding.Text(text.where(), text.problem(), text.risk(), fix);
+        return Issue.of(Finding.of(old.code(), old.level(), old.shard(), old.server(), updated), old.since());
     }
 
     private boolean cannotBeRechecked(Issue old) {

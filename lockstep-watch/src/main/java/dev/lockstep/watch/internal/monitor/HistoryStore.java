@@ -112,11 +112,11 @@ public final class HistoryStore implements AutoCloseable {
         this.folder = folder;
         try {
             Path file = OwnerOnly.createDirectories(folder).toRealPath().resolve("lock");
-            lock = FolderLock.acquire(file, pid -> new IOException("another watch uses it"));
+            lock = FolderLock.acquire(file, pid -> new IOException("in use by another lockstep watch process"));
         } catch (IOException e) {
             String reason = e.getClass() == IOException.class ? e.getMessage() : e.toString();
             throw new UncheckedIOException(
-                    "Cannot keep the history in " + folder + " (" + reason + "). Name another folder with --history",
+                    "Cannot use history directory " + folder + " (" + reason + "). Specify a different directory with --history",
                     e);
         }
     }
@@ -135,7 +135,7 @@ public final class HistoryStore implements AutoCloseable {
             Stored stored = parse(Files.readAllBytes(file));
             if (stored == null) {
                 Path damagedFile = Files.move(file, Path.of(file + ".damaged"), REPLACE_EXISTING);
-                LOG.warn("The history of {} is damaged, and begins anew. The file is now {}", name, damagedFile);
+                LOG.warn("The history file of {} is corrupt and was moved to {}; starting with an empty history", name, damagedFile);
                 return Stored.EMPTY;
             }
             return stored;
@@ -143,7 +143,7 @@ public final class HistoryStore implements AutoCloseable {
             return Stored.EMPTY;
         } catch (IOException e) {
             throw new UncheckedIOException(
-                    "Cannot read " + file + " (" + e.getMessage() + "). Name another folder with --history", e);
+                    "Cannot read " + file + " (" + e.getMessage() + "). Specify a different directory with --history", e);
         }
     }
 
@@ -153,7 +153,7 @@ public final class HistoryStore implements AutoCloseable {
             Header header = Json.MAPPER.readValue(bytes, Header.class);
             if (header != null && header.format > FORMAT_VERSION) {
                 throw new IOException(
-                        "it has format " + header.format + " of a newer release, expected " + FORMAT_VERSION);
+                        "written by a newer Lockstep version in format " + header.format + ", expected " + FORMAT_VERSION);
             }
             return Json.MAPPER.readValue(bytes, Stored.class);
         } catch (JacksonException damaged) {
@@ -168,7 +168,7 @@ public final class HistoryStore implements AutoCloseable {
             failing = false;
         } catch (IOException e) {
             if (!failing) {
-                LOG.warn("Cannot write the history to {} ({}). It is kept in memory meanwhile", folder, e.toString());
+                LOG.warn("Cannot write the history to {} ({}). Keeping it in memory until writing succeeds", folder, e.toString());
             }
             failing = true;
         }
@@ -179,7 +179,7 @@ public final class HistoryStore implements AutoCloseable {
         try {
             lock.close();
         } catch (IOException e) {
-            LOG.debug("The lock of {} ends with this process", folder, e);
+            LOG.debug("Cannot release the lock on {}; it will be released when this process exits", folder, e);
         }
     }
 }

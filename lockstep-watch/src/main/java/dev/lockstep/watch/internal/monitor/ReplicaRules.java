@@ -2,6 +2,8 @@ package dev.lockstep.watch.internal.monitor;
 
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.Shard;
@@ -12,7 +14,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -79,20 +80,16 @@ public final class ReplicaRules {
         if (lagMillis != null && lagMillis >= maxLagMillis) {
             lagging.put(
                     address,
-                    new Finding(
+                    Finding.of(
                             LAGGING,
                             Severity.WARN,
-                            address,
                             shard,
                             address,
-                            String.format(
-                                    Locale.ROOT,
-                                    "replica %s is %,d s behind its primary, and lacks %,d bytes",
-                                    address,
-                                    lagMillis / 1_000,
-                                    replica.lagBytes()),
-                            "It serves old data. If it takes over now, the writes of that time are lost",
-                            "Check the network between the two, and the load of the replica. If the lag is normal there, raise --replica-lag"));
+                            new Finding.Text(
+                                    Message.verbatim(address),
+                                    Message.of("watch.replica-lagging.problem", address, lagMillis / 1_000, Objects.requireNonNullElse(replica.lagBytes(), 0L)),
+                                    Message.of("watch.replica-lagging.risk"),
+                                    Message.of("watch.replica-lagging.fix"))));
         } else if (replica.state().equals(NodeState.PRIMARY)
                 || (upperBoundMillis != null && upperBoundMillis <= Math.max(maxLagMillis / 2, 1_500))) {
             lagging.remove(address);
@@ -157,17 +154,15 @@ public final class ReplicaRules {
     }
 
     private static Finding missingFinding(Shard shard, KnownReplica replica) {
-        return new Finding(
-                DOWN,
-                Severity.WARN,
-                replica.address,
-                shard.name(),
-                replica.address,
-                "replica " + replica.address + " is gone: its primary has not listed it since "
-                        + Instant.ofEpochSecond(replica.until / 1_000),
-                "It can neither serve nor take over",
-                "Start it, or a new replica in its place. Else this finding stays for a day.\nIf you have removed it, start watch with --accept "
-                        + RedisCli.quoted(DOWN + " at " + replica.address));
+        Finding.Text text = new Finding.Text(
+                Message.verbatim(replica.address),
+                Message.of("watch.replica-missing.problem", replica.address, Instant.ofEpochSecond(replica.until / 1_000)),
+                Message.of("watch.replica-missing.risk"),
+                Message.join(
+                        Separator.LINE,
+                        Message.of("watch.replica-missing.fix"),
+                        Message.of("watch.replica-missing.accept", RedisCli.quoted(DOWN + " at " + replica.address))));
+        return Finding.of(DOWN, Severity.WARN, shard.name(), replica.address, text);
     }
 
     /** Called after a failover behind a managed endpoint: one of the replicas is the primary now, but it is unknown which. */

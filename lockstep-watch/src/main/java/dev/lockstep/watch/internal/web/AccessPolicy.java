@@ -40,12 +40,12 @@ public final class AccessPolicy {
         Matcher parts = ADDRESS.matcher(listen.strip());
         if (!parts.matches() || Integer.parseInt(parts.group(2)) > Http.LAST_PORT) {
             throw new IllegalArgumentException(
-                    "'" + listen + "' is no address to listen on. Expected a port such as 9640, or 0.0.0.0:9640");
+                    "Invalid listen address '" + listen + "': expected PORT or HOST:PORT, such as 9640 or 0.0.0.0:9640");
         }
         InetAddress host = resolve(parts.group(1));
         if (token == null && !host.isLoopbackAddress()) {
-            throw new IllegalArgumentException("Other machines can reach " + listen
-                    + ", so it needs a token. Name a file that has one with --token-file, or listen on 127.0.0.1");
+            throw new IllegalArgumentException("Listening on " + listen + " requires a token, because other machines"
+                    + " can reach that address. Specify --token-file, or listen on 127.0.0.1");
         }
         return new AccessPolicy(
                 new InetSocketAddress(host, Integer.parseInt(parts.group(2))),
@@ -62,8 +62,8 @@ public final class AccessPolicy {
     /** Returns the token if a header can carry it, and it is too long to be guessed. */
     private static String validateToken(String token) {
         if (!TOKEN.matcher(token).matches()) {
-            throw new IllegalArgumentException("The token has " + token.length()
-                    + " characters. Expected 16 to 512 of ASCII, without spaces. Make one with: openssl rand -hex 16");
+            throw new IllegalArgumentException("Invalid token (length " + token.length()
+                    + "): expected 16 to 512 ASCII characters without spaces. Generate one with: openssl rand -hex 16");
         }
         return token;
     }
@@ -73,7 +73,7 @@ public final class AccessPolicy {
             return InetAddress.getByName(host == null ? "127.0.0.1" : host.isEmpty() ? "0.0.0.0" : host);
         } catch (UnknownHostException e) {
             throw new IllegalArgumentException(
-                    "The host name " + host + " does not resolve. Expected an address of this machine to listen on", e);
+                    "Cannot resolve listen host " + host + ": expected a name or address of this machine", e);
         }
     }
 
@@ -86,7 +86,7 @@ public final class AccessPolicy {
                 String message = String.valueOf(e.getMessage());
                 if (!message.equals(lastWarning)) {
                     lastWarning = message;
-                    LOG.warn("{}. Lockstep keeps the previous token", message);
+                    LOG.warn("{}. The previous token remains in use", message);
                 }
             }
         }

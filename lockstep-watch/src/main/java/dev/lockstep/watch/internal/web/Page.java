@@ -33,15 +33,10 @@ final class Page {
             "page.js",
             "parts.js",
             "picture.js",
-            "sentences.js",
             "servers.js",
             "words-en.js",
             "words-zh.js",
-            "words.js",
-            "zh-doctor.js",
-            "zh-sentinels.js",
-            "zh-sources.js",
-            "zh-watch.js");
+            "words.js");
 
     private static final Map<String, String> CONTENT_TYPES =
             Map.of("html", "text/html", "css", "text/css", "js", "text/javascript", "svg", "image/svg+xml");
@@ -68,7 +63,7 @@ final class Page {
             byte[] hash = MessageDigest.getInstance("SHA-256").digest(script.getBytes(UTF_8));
             return "sha256-" + Base64.getEncoder().encodeToString(hash);
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("Every Java has SHA-256", e);
+            throw new IllegalStateException("SHA-256 is not available", e);
         }
     }
 

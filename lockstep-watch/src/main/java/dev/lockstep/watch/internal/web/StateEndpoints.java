@@ -3,13 +3,13 @@ package dev.lockstep.watch.internal.web;
 import dev.lockstep.watch.internal.history.History;
 import dev.lockstep.watch.internal.history.Range;
 import dev.lockstep.watch.internal.io.HttpReply;
+import dev.lockstep.watch.internal.io.Json;
 import dev.lockstep.watch.internal.model.WatchState;
 import java.time.Clock;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The HTTP endpoints of {@code Watch}: web page, JSON API, metrics and health checks, all served from the latest published state.
@@ -26,7 +26,7 @@ public final class StateEndpoints {
     private WatchState state;
 
     /** Made for the first request of each state, so that ten browsers cost little more than one. */
-    private @Nullable HttpReply cachedJson;
+    private final Map<Boolean, HttpReply> cachedJsonByChinese = new HashMap<>();
 
     public StateEndpoints(WatchState initial, Clock clock, LongSupplier failedAlarms) {
         this.state = initial;
@@ -40,7 +40,7 @@ public final class StateEndpoints {
 
     public synchronized void publish(WatchState latest) {
         state = latest;
-        cachedJson = null;
+        cachedJsonByChinese.clear();
     }
 
     synchronized WatchState state() {
@@ -49,7 +49,7 @@ public final class StateEndpoints {
 
     public Map<String, WebServer.Route> routes() {
         Map<String, WebServer.Route> routes = new HashMap<>(Page.routes());
-        routes.put("/api/v1/state", query -> json());
+        routes.put("/api/v1/state", query -> json("zh".equals(query.get("lang"))));
         routes.put("/api/v1/history", this::history);
         routes.put(
                 "/metrics",
@@ -59,21 +59,19 @@ public final class StateEndpoints {
         return routes;
     }
 
-    private synchronized HttpReply json() {
-        if (cachedJson == null) {
-            cachedJson = HttpReply.json(state);
-        }
-        return cachedJson;
+    private synchronized HttpReply json(boolean chinese) {
+        return cachedJsonByChinese.computeIfAbsent(
+                chinese, first -> HttpReply.json(chinese ? Json.inChinese(state) : Json.inEnglish(state)));
     }
 
     private HttpReply history(Map<String, String> query) {
         History history = histories.get(query.getOrDefault("deployment", ""));
         if (history == null) {
-            return HttpReply.text(404, "No such deployment. Give ?deployment= with a name from /api/v1/state.");
+            return HttpReply.text(404, "Unknown deployment. Set ?deployment= to a name listed in /api/v1/state.");
         }
         return Range.fromLabel(query.getOrDefault("range", Range.HOUR.label))
                 .map(range -> HttpReply.json(history.timeline(range, clock.millis())))
-                .orElseGet(() -> HttpReply.text(400, "No such range. Expected 5m, 1h, 24h or 7d."));
+                .orElseGet(() -> HttpReply.text(400, "Invalid range: expected 5m, 1h, 24h or 7d."));
     }
 
     /** Reports this process's health, not that of Redis: an outage must not make Kubernetes restart the monitor. */

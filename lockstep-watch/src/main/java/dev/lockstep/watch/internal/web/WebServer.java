@@ -110,10 +110,10 @@ public final class WebServer implements AutoCloseable {
         Headers request = exchange.getRequestHeaders();
         if (!Set.of("GET", "HEAD").contains(exchange.getRequestMethod())) {
             exchange.getResponseHeaders().set("Allow", "GET, HEAD");
-            return HttpReply.text(405, "This server changes nothing. Use GET.");
+            return HttpReply.text(405, "Method not allowed: this server is read-only. Use GET.");
         }
         if (!PROBE_PATHS.contains(path) && !access.isHostAllowed(request.getFirst("Host"))) {
-            return HttpReply.text(403, "Ask for localhost or 127.0.0.1. To use another name, start with --token-file.");
+            return HttpReply.text(403, "Host not allowed: use localhost or 127.0.0.1, or start with --token-file to allow other names.");
         }
         if (!PROBE_PATHS.contains(path) && !access.isAuthorized(request.getFirst("Authorization"))) {
             // Omit the challenge if the web page's script sent an outdated token. The page shows its own message, and
@@ -122,17 +122,17 @@ public final class WebServer implements AutoCloseable {
                 exchange.getResponseHeaders().set("WWW-Authenticate", "Basic realm=\"Lockstep\"");
             }
             return HttpReply.text(
-                    401, "Give the token: as the password of any user, or as 'Authorization: Bearer TOKEN'.");
+                    401, "Token required: send 'Authorization: Bearer TOKEN', or use the token as the password with any username.");
         }
         Route route = routes.get(path);
         if (route == null) {
-            return HttpReply.text(404, "No such path. There are: " + String.join(" ", new TreeSet<>(routes.keySet())));
+            return HttpReply.text(404, "Not found. Available paths: " + String.join(" ", new TreeSet<>(routes.keySet())));
         }
         try {
             return route.respond(parameters(exchange.getRequestURI().getRawQuery()));
         } catch (RuntimeException e) {
-            LOG.warn("The answer to {} failed", path, e);
-            return HttpReply.text(500, "The answer failed. The log of this server says why.");
+            LOG.warn("Failed to handle the request for {}", path, e);
+            return HttpReply.text(500, "Internal server error. See the server log for details.");
         }
     }
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Message;
 import dev.lockstep.watch.CopyState;
 import dev.lockstep.watch.Watching;
 import dev.lockstep.watch.internal.model.Issue;
@@ -61,9 +62,9 @@ class AlarmDispatcherTest {
 
     @Test
     void aCopyThatFallsSilentIsNotMended() {
-        List<Issue> silent = rules.evaluateUnreachable("why", lastingLag(), 6_000);
+        List<Issue> silent = rules.evaluateUnreachable("url", Message.verbatim("why"), lastingLag(), 6_000);
         assertThat(codes(silent)).containsExactly("copy-behind");
-        assertThat(codes(rules.evaluateUnreachable("why", silent, 11_000)))
+        assertThat(codes(rules.evaluateUnreachable("url", Message.verbatim("why"), silent, 11_000)))
                 .containsExactly("copy-unreachable", "copy-behind");
     }
 

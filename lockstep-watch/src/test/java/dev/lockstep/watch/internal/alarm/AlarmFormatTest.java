@@ -173,7 +173,7 @@ class AlarmFormatTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            http://127.0.0.1:1/?key=t0ps3cret                 | begins with no form
+            http://127.0.0.1:1/?key=t0ps3cret                 | expected FORM=URL
             slack=127.0.0.1/t0ps3cret                         | malformed
             slack=http://me:t0ps3cret@127.0.0.1:1/a b         | PATH, without spaces
             slack=env:UNSET                                   | is not set

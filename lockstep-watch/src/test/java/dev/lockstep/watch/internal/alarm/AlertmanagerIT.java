@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Message;
 import dev.lockstep.watch.Watching;
 import dev.lockstep.watch.internal.io.Http;
 import dev.lockstep.watch.internal.io.HttpReply;
@@ -110,7 +111,7 @@ class AlertmanagerIT {
         try (AlarmDispatcher alarms = new AlarmDispatcher(receivers, List.of(name), Severity.WARN, folder, clock)) {
             alarms.updateFindings(name, bad, bad, NONE, clock.millis());
             untilActive("memory-full critical");
-            alarms.onEvent(name, Findings.failover(clock.millis()), "main", clock.millis());
+            alarms.onEvent(name, Findings.failover(clock.millis()), Message.verbatim("main"), clock.millis());
             alarms.updateFindings(name, bad, NONE, NONE, clock.millis());
             untilActive("failover critical");
         }

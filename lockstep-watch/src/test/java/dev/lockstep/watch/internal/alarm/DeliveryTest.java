@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Message;
 import dev.lockstep.watch.Watching;
 import dev.lockstep.watch.internal.model.AlarmView;
 import dev.lockstep.watch.internal.model.Issue;
@@ -110,7 +111,7 @@ class DeliveryTest {
                         WebhookReceiver.plain(plain.url("/")))) {
             tell(alarms, FULL, FULL);
             until(() -> !slack.calls.isEmpty());
-            alarms.onEvent("shop", Findings.failover(0), "main", clock.millis());
+            alarms.onEvent("shop", Findings.failover(0), Message.verbatim("main"), clock.millis());
             until(() -> !plain.calls.isEmpty());
             assertThat(plain.all("/finding/code")).containsExactly("failover");
             assertThat(slack.all("/text")).singleElement().asString().contains("memory-full");

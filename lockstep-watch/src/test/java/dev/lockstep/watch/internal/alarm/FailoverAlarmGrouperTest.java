@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Message;
 import dev.lockstep.watch.internal.io.Json;
 import dev.lockstep.watch.internal.model.Event;
 import dev.lockstep.watch.internal.model.Issue;
@@ -48,7 +49,7 @@ class FailoverAlarmGrouperTest {
     }
 
     private void happens(Event event) {
-        folding.add(event, requireNonNull(EventAlarm.of("shop", event, "main", now)), now);
+        folding.add(event, requireNonNull(EventAlarm.of("shop", event, Message.verbatim("main"), now)), now);
     }
 
     @Test
@@ -66,11 +67,12 @@ class FailoverAlarmGrouperTest {
 
     @Test
     void itsMessageNamesBothPrimariesAndTheCost() {
-        assertThat(requireNonNull(EventAlarm.of("shop", Findings.failover(0), "slots 0-9", 0))
+        assertThat(requireNonNull(EventAlarm.of("shop", Findings.failover(0), Message.verbatim("slots 0-9"), 0))
                         .summary())
                 .isEqualTo(
-                        "[error] shop: failover at slots 0-9: the new primary is new:1, in place of old:1, which stopped answering."
-                                + " The outage lasted 4.2 s. At least 77 bytes of writes are lost, but none from before 1970-01-01T00:00:00Z");
+                        "[error] shop: failover at slots 0-9: the new primary is new:1, replacing old:1, which stopped responding."
+                                + " The outage lasted 4.2 s. At least 77 bytes of writes were lost;"
+                        + " writes made before 1970-01-01T00:00:00Z were preserved");
     }
 
     @Test

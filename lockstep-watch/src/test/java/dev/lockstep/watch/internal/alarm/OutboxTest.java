@@ -4,6 +4,7 @@ import static dev.lockstep.watch.internal.alarm.Findings.error;
 import static dev.lockstep.watch.internal.alarm.Findings.warning;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.watch.internal.io.Json;
 import dev.lockstep.watch.internal.model.AlarmView.Delivery;
 import dev.lockstep.watch.internal.model.Issue;
@@ -43,7 +44,7 @@ class OutboxTest {
 
     private void run(long seconds, Function<String, @Nullable DeliveryException> receiver) {
         for (long end = now + seconds * 1_000; now < end; now += 1_000) {
-            for (Outbox.Message message = outbox.next(now); message != null; message = outbox.next(now)) {
+            for (Outbox.Batch message = outbox.next(now); message != null; message = outbox.next(now)) {
                 String text = message.alarms().stream()
                         .map(alarm -> alarm.status() + " " + alarm.finding().code())
                         .collect(Collectors.joining(", "));
@@ -64,7 +65,7 @@ class OutboxTest {
         holds(A);
         holds(A, B);
         holds(B);
-        run(3_600, text -> DeliveryException.unavailable("away", 0));
+        run(3_600, text -> DeliveryException.unavailable(Message.verbatim("away"), 0));
         assertThat(outbox.failures()).isOne();
         assertThat(outbox.waiting()).hasSize(3).allMatch(each -> "away".equals(each.problem()));
         restart();
@@ -76,7 +77,7 @@ class OutboxTest {
     @Test
     void aReceiverThatRefusedEverythingGetsAllInOrder() {
         holds(A, B);
-        run(600, text -> DeliveryException.refused("wrong token"));
+        run(600, text -> DeliveryException.refused(Message.verbatim("wrong token")));
         run(31, TAKES);
         assertThat(taken).containsExactly("firing a", "firing b");
     }
@@ -85,7 +86,7 @@ class OutboxTest {
     void refusedAlarmsBlockNoOtherAndAreNeverResolved() {
         holds(A, error("a", "x:2"), B);
         Function<String, @Nullable DeliveryException> picky =
-                text -> text.equals("firing a") ? DeliveryException.refused("no") : null;
+                text -> text.equals("firing a") ? DeliveryException.refused(Message.verbatim("no")) : null;
         run(60, picky);
         assertThat(taken).containsExactly("firing b");
         holds();
@@ -100,7 +101,7 @@ class OutboxTest {
         holds(A, B);
         run(
                 2 * Outbox.MAX_AGE_MILLIS / 1_000,
-                text -> text.equals("firing a") ? DeliveryException.refused("no") : null);
+                text -> text.equals("firing a") ? DeliveryException.refused(Message.verbatim("no")) : null);
         run(301, TAKES);
         assertThat(taken).containsExactly("firing b", "firing a");
     }

@@ -158,7 +158,8 @@ class ShardLossDetectorTest {
 
         assertThat(takeOver(500, 1_000).finding("shop").seen())
                 .isEqualTo(
-                        "at least 200 writes are lost, and 500 keys became 500: primary 10.0.0.1:6379 took over without the latest data");
+                        "primary 10.0.0.1:6379 was promoted without the latest data:"
+                        + " at least 200 writes were lost, and the key count went from 500 to 500");
     }
 
     @Test

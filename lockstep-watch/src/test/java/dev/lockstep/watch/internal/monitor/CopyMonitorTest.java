@@ -52,7 +52,7 @@ class CopyMonitorTest {
                 LEAST + ",\"member\":\"0/999999999\"}"
             })
     void anotherServerIsNoCopy(String body) throws IOException {
-        assertThat(why(view(OK + body, false))).endsWith("its answer is not that of a sync");
+        assertThat(why(view(OK + body, false))).endsWith("the response is not from lockstep sync");
     }
 
     @Tag("long")
@@ -64,7 +64,7 @@ class CopyMonitorTest {
 
     @Test
     void aDataServerIsNoCopy() throws IOException {
-        assertThat(why(view("-ERR unknown command\r\n", false))).endsWith("its answer is not that of a sync");
+        assertThat(why(view("-ERR unknown command\r\n", false))).endsWith("the response is not from lockstep sync");
     }
 
     @Test

@@ -8,7 +8,9 @@ import dev.lockstep.watch.internal.alarm.AlarmFile;
 import dev.lockstep.watch.internal.history.DataHistory;
 import dev.lockstep.watch.internal.history.History;
 import dev.lockstep.watch.internal.history.Range;
+import dev.lockstep.watch.internal.io.Json;
 import dev.lockstep.watch.internal.model.Event;
+import dev.lockstep.watch.internal.model.Issue;
 import dev.lockstep.watch.internal.model.Loss;
 import dev.lockstep.watch.internal.monitor.HistoryStore.Stored;
 import java.io.IOException;
@@ -116,6 +118,39 @@ class HistoryTest {
     }
 
     @Test
+    void theTextsOfEarlierReleasesStayInEnglish() throws IOException {
+        Issue issue = opened(sample()).present().get(0);
+        assertThat(issue.awaitsFailover()).isFalse();
+        assertThat(issue.finding().seen()).isEqualTo("replica 10.0.0.1:6379 does not answer");
+        assertThat(Json.inChinese(issue)).isEqualTo(Json.inEnglish(issue));
+    }
+
+    @Test
+    void aLossOfAnEarlierReleaseKeepsItsIdentityAndIsTranslated() throws IOException {
+        Path sample = Path.of("src/test/resources/dev/lockstep/watch/history-format-1-with-data.json");
+        Stored stored = opened(Files.readString(sample));
+        Issue issue = Issue.of(stored.history().data().losses().get(0).finding("shop"), Instant.EPOCH);
+
+        assertThat(stored.own()).extracting(Issue::identity).contains(issue.identity());
+        assertThat(issue.seen()).endsWith("was flushed: the key count dropped from 100 to 0");
+        assertThat(Json.inChinese(issue).path("seen").asString()).endsWith("键数从 100 降为 0");
+    }
+
+    @Test
+    void theAlarmsOfAnEarlierReleaseGetTheirLabels() throws IOException {
+        Path sample = Path.of("src/test/resources/dev/lockstep/watch/alarms-format-1.json");
+        Files.copy(sample, folder.resolve("alarms.json"));
+
+        assertThat(new AlarmFile(folder)
+                        .load()
+                        .receivers()
+                        .get("slack 127.0.0.1:6482")
+                        .waiting())
+                .extracting(each -> each.alarm().label())
+                .containsExactly("error", "warn");
+    }
+
+    @Test
     void theStoredSeedsAreRead() throws IOException {
         Path sample = Path.of("src/test/resources/dev/lockstep/watch/history-format-1-with-seeds.json");
 
@@ -173,8 +208,8 @@ class HistoryTest {
         try (HistoryStore store = new HistoryStore(folder)) {
             store.save("shop", Stored.EMPTY);
             Files.writeString(file(), "{\"format\":2}");
-            assertThatThrownBy(() -> store.load("shop")).hasMessageContaining("format 2 of a newer release");
-            assertThatThrownBy(() -> new HistoryStore(folder)).hasMessageContaining("another watch uses it");
+            assertThatThrownBy(() -> store.load("shop")).hasMessageContaining("newer Lockstep version in format 2");
+            assertThatThrownBy(() -> new HistoryStore(folder)).hasMessageContaining("in use by another lockstep watch");
         }
     }
 
@@ -183,7 +218,7 @@ class HistoryTest {
         try (HistoryStore store = new HistoryStore(folder)) {
             store.save("shop", Stored.EMPTY);
             assertThatThrownBy(() -> new HistoryStore(folder.resolve(".")))
-                    .hasMessageContaining("another watch uses it");
+                    .hasMessageContaining("in use by another lockstep watch");
             Process other = new ProcessBuilder(
                             Path.of(System.getProperty("java.home"), "bin", "java")
                                     .toString(),

@@ -20,11 +20,11 @@ class WebServerTest {
 
     @Test
     void otherMachinesNeedAGoodToken() {
-        assertThatThrownBy(() -> AccessPolicy.of(":9640", null)).hasMessageContaining("needs a token");
+        assertThatThrownBy(() -> AccessPolicy.of(":9640", null)).hasMessageContaining("requires a token");
         assertThatThrownBy(() -> AccessPolicy.of("9640", "secret"))
-                .hasMessageContaining("6 characters")
+                .hasMessageContaining("length 6")
                 .hasMessageNotContaining("secret");
-        assertThatThrownBy(() -> AccessPolicy.of("70000", null)).hasMessageContaining("no address");
+        assertThatThrownBy(() -> AccessPolicy.of("70000", null)).hasMessageContaining("Invalid listen address");
     }
 
     @Test
