@@ -14,10 +14,10 @@ import picocli.CommandLine.Spec;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /** {@code lockstep help}: the same as {@code --help}. */
-@Command(name = "help", description = "Prints the help of a command, or the list of all commands.")
+@Command(name = "help", description = "Shows the help for a command, or lists all commands.")
 final class HelpCommand implements Callable<Integer> {
 
-    @Parameters(arity = "0..1", paramLabel = "COMMAND", description = "Such as status.")
+    @Parameters(arity = "0..1", paramLabel = "COMMAND", description = "The command to describe, such as status.")
     private @Nullable String command;
 
     @Mixin

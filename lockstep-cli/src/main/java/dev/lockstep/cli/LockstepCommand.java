@@ -24,20 +24,19 @@ import picocli.CommandLine.Mixin;
 @Command(
         name = "lockstep",
         description =
-                "Starts, watches, copies and compares Redis and Valkey deployments, and tests clients while servers"
-                        + " die.",
+                "Monitors, migrates, backs up and tests Redis and Valkey deployments.",
         footer = {
             "",
             "Exit codes:",
             "  0    success",
-            "  1    failure, or no verdict was possible",
-            "  2    wrong usage",
-            "  3    a difference, a broken promise (verdict INVALID), or what --fail-on names",
+            "  1    failure, or an inconclusive result",
+            "  2    usage error",
+            "  3    data differs, a guarantee was violated (INVALID), or --fail-on matched",
             "  4    cannot connect",
-            "  130  interrupted before there was a result"
+            "  130  interrupted before completion"
         })
 final class LockstepCommand implements Callable<Integer> {
-    /** In the order of the help. They are not in the annotation, from which picocli would always build all of them. */
+    /** They are not in the annotation, from which picocli would always build all of them. */
     private static final List<Class<?>> SUBCOMMANDS = List.of(
             UpCommand.class,
             StatusCommand.class,
@@ -71,32 +70,32 @@ final class LockstepCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         common.output().text("""
-                Lockstep starts, watches, copies and compares Redis and Valkey deployments.
+                Lockstep monitors, migrates, backs up and tests Redis and Valkey deployments.
 
                   %1$s up sentinel
-                      starts a primary, 2 replicas and 3 sentinels, until Ctrl-C
+                      starts a local primary, 2 replicas and 3 sentinels
                   %1$s status --watch 'redis-sentinel://127.0.0.1:26379#mymaster'
-                      shows the primary, and how far behind each replica is
+                      shows the primary, its replicas and their replication lag
                   %1$s doctor 'redis-sentinel://127.0.0.1:26379#mymaster'
-                      finds what will lose data, or keep a failover from succeeding
+                      checks for problems that can lose data or block a failover
                   %1$s watch 'redis-sentinel://127.0.0.1:26379#mymaster'
-                      serves a page, metrics and alarms, until Ctrl-C
+                      serves a dashboard and metrics, and sends alarms
                   %1$s switchover 'redis-sentinel://127.0.0.1:26379#mymaster'
-                      makes a replica the primary without losing a write
+                      promotes a replica without losing a write
                   %1$s proxy 'redis-sentinel://127.0.0.1:26379#mymaster' --port 6400
                       gives clients in any language one address for the primary
                   %1$s sync --from redis://old:6379 --to redis-cluster://new:7000
-                      copies a deployment, and then every change, until Ctrl-C
+                      copies all data, then replicates changes continuously
                   %1$s verify --from redis://old:6379 --to redis-cluster://new:7000
-                      compares two deployments, and names every key that differs
+                      compares two deployments, and lists the keys that differ
                   %1$s cut-over --to redis-cluster://new:7000
-                      ends a running copy, so that the application can switch
+                      completes a migration, so the application can switch to the target
                   %1$s backup --from redis://old:6379 --dir backup
-                      keeps a snapshot and every later write, until Ctrl-C
+                      backs up continuously, for point-in-time recovery
                   %1$s restore backup --to redis://new:6379
-                      brings back the newest moment, or with --until an earlier one
+                      restores the latest state, or an earlier one with --until
                   %1$s drill
-                      kills servers under load, and checks whether clients keep their promises
+                      kills servers under load, and checks the client's guarantees
 
                 %1$s --help lists all commands.
                 %1$s COMMAND --help lists the options of a command.

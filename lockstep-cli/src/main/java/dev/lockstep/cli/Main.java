@@ -63,6 +63,7 @@ public final class Main {
                 .setExecutionStrategy(failures)
                 .setExecutionExceptionHandler(failures)
                 .setExitCodeExceptionMapper(failures);
+        HelpLayout.install(commandLine);
         commandLine.setUsageHelpLongOptionsMaxWidth(32);
         commandLine.getCommandSpec().usageMessage().abbreviateSynopsis(false); // the root has few options
         return commandLine;

@@ -14,7 +14,7 @@ record ManPages(String version, LocalDate date) {
     /** So wide that the help wraps no line. */
     private static final int WIDTH = 2_000;
 
-    private static final Pattern HEADING = Pattern.compile("([A-Z][a-z]+(?: [a-z]+)?):");
+    private static final Pattern HEADING = Pattern.compile("([A-Z][A-Za-z-]+(?: [a-z]+){0,3}):");
     private static final Pattern TERM_AND_TEXT = Pattern.compile(" +(\\S.*?) {2,}(\\S.*)");
 
     static String name(CommandLine command) {
@@ -48,12 +48,7 @@ record ManPages(String version, LocalDate date) {
                         escape(name(command)),
                         escape(summary(command.getCommandSpec().usageMessage().description())),
                         escape(help.get(0).replaceFirst("^Usage: ", ""))));
-        boolean inDescription = true;
         for (String line : help.subList(1, help.size())) {
-            if (inDescription && line.startsWith(" ")) {
-                inDescription = false;
-                page.append(".SH OPTIONS\n");
-            }
             page.append(toRoff(line));
         }
         return page + ".SH SEE ALSO\n" + seeAlso(command) + "\n";
@@ -65,7 +60,7 @@ record ManPages(String version, LocalDate date) {
         if (line.isBlank()) {
             return ".PP\n";
         } else if (heading.matches()) {
-            return ".SH " + heading.group(1).toUpperCase(Locale.ROOT) + "\n";
+            return ".SH " + escape(heading.group(1).toUpperCase(Locale.ROOT)) + "\n";
         } else if (term.matches()) {
             return ".TP\n\\fB" + escape(term.group(1)) + "\\fR\n" + escape(term.group(2)) + "\n";
         }

@@ -228,7 +228,7 @@ class EndpointCommandsIT {
             LocalServer replica = cluster.replicas(cluster.primary(0)).get(0);
             Run switchover = Run.of("switchover", endpoint.uri());
             assertThat(switchover.code()).isEqualTo(1);
-            assertThat(switchover.err()).contains("leads to a Redis Cluster", "Nothing was changed");
+            assertThat(switchover.err()).contains("belongs to a Redis Cluster", "Nothing was changed");
             assertThat(String.valueOf(replica.command("INFO", "replication"))).contains("role:slave");
         }
     }

@@ -68,7 +68,7 @@ class StandbyGuideIT {
             await().atMost(BOUND)
                     .untilAsserted(() -> assertThat(run(steps.get(0), 1).out())
                             .contains("The source is still at least partly reachable")
-                            .doesNotContain("It is not known"));
+                            .doesNotContain("last replicated write is unknown"));
 
             a.dataNodes().forEach(node -> node.command("SAVE"));
             a.dataNodes().forEach(LocalServer::kill);

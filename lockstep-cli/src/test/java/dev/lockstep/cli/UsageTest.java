@@ -16,32 +16,32 @@ class UsageTest {
         assertThat(run.code()).isZero();
         assertThat(run.err()).isEmpty();
         assertThat(run.out()).isEqualTo("""
-                Lockstep starts, watches, copies and compares Redis and Valkey deployments.
+                Lockstep monitors, migrates, backs up and tests Redis and Valkey deployments.
 
                   lockstep up sentinel
-                      starts a primary, 2 replicas and 3 sentinels, until Ctrl-C
+                      starts a local primary, 2 replicas and 3 sentinels
                   lockstep status --watch 'redis-sentinel://127.0.0.1:26379#mymaster'
-                      shows the primary, and how far behind each replica is
+                      shows the primary, its replicas and their replication lag
                   lockstep doctor 'redis-sentinel://127.0.0.1:26379#mymaster'
-                      finds what will lose data, or keep a failover from succeeding
+                      checks for problems that can lose data or block a failover
                   lockstep watch 'redis-sentinel://127.0.0.1:26379#mymaster'
-                      serves a page, metrics and alarms, until Ctrl-C
+                      serves a dashboard and metrics, and sends alarms
                   lockstep switchover 'redis-sentinel://127.0.0.1:26379#mymaster'
-                      makes a replica the primary without losing a write
+                      promotes a replica without losing a write
                   lockstep proxy 'redis-sentinel://127.0.0.1:26379#mymaster' --port 6400
                       gives clients in any language one address for the primary
                   lockstep sync --from redis://old:6379 --to redis-cluster://new:7000
-                      copies a deployment, and then every change, until Ctrl-C
+                      copies all data, then replicates changes continuously
                   lockstep verify --from redis://old:6379 --to redis-cluster://new:7000
-                      compares two deployments, and names every key that differs
+                      compares two deployments, and lists the keys that differ
                   lockstep cut-over --to redis-cluster://new:7000
-                      ends a running copy, so that the application can switch
+                      completes a migration, so the application can switch to the target
                   lockstep backup --from redis://old:6379 --dir backup
-                      keeps a snapshot and every later write, until Ctrl-C
+                      backs up continuously, for point-in-time recovery
                   lockstep restore backup --to redis://new:6379
-                      brings back the newest moment, or with --until an earlier one
+                      restores the latest state, or an earlier one with --until
                   lockstep drill
-                      kills servers under load, and checks whether clients keep their promises
+                      kills servers under load, and checks the client's guarantees
 
                 lockstep --help lists all commands.
                 lockstep COMMAND --help lists the options of a command.
@@ -57,7 +57,11 @@ class UsageTest {
                 Shows the primaries, how far behind each replica is, what the sentinels say,
                 and what is wrong.
                 For a Redis Cluster it also shows which slots each primary has.
+
+                Arguments:
                       URI                 The deployment, best in quotes.
+
+                Common options:
                   -w, --watch[=TIME]      Repeat until Ctrl-C, every second or at the given
                                             interval, such as 500ms.
                       --json              Print one JSON object. With --watch, print one per
@@ -66,16 +70,20 @@ class UsageTest {
                                             wrong. With error, only if calls fail or no
                                             failover is possible; with warn also for smaller
                                             faults, such as a dead replica.
+
+                Backup checks:
                       --backup=FOLDER     Also show the last sound moment of this backup, and
                                             warn if it is old or there is none.
-                      --backup-age=TIME   How old the last sound moment of a --backup may be.
-                                            Default: 10m.
+                      --backup-age=TIME   Maximum age of the most recent restore point of each
+                                            backup. Default: 10m.
+
+                General options:
                   -h, --help              Print this help.
                       --version           Print the version.
-                      --color=WHEN        Use colors: always, never, or auto, which means on a
-                                            terminal unless NO_COLOR is set.
-                      --verbose           Print on stderr what the command is doing.
-                      --debug             Print even more, and the stack trace of a failure.
+                      --color=WHEN        When to use colors: always, never or auto. Default:
+                                            auto (on a terminal, unless NO_COLOR is set).
+                      --verbose           Log progress to stderr.
+                      --debug             Log details and stack traces to stderr.
 
                 The URI of a deployment is one of these:
                   redis://host:6379
@@ -132,7 +140,7 @@ class UsageTest {
                 "up sentinel --replicas many",
                 "up sentinel --password-file /no/such/file",
                 "status",
-                "status 127.0.0.1:6379",
+                "status 127.0.0.1",
                 "status http://127.0.0.1",
                 "status --watch 0 redis://127.0.0.1",
                 "status --watch --fail-on error redis://127.0.0.1",
@@ -221,7 +229,7 @@ class UsageTest {
         assertThat(Run.of("help", "Switch").err()).contains("Did you mean: lockstep watch or lockstep switchover?");
         assertThat(Run.of("frobnicate").err())
                 .contains(
-                        "The commands are up, status, doctor, watch, switchover, proxy, sync, verify, cut-over, backup, restore, drill, help.");
+                        "Available commands: up, status, doctor, watch, switchover, proxy, sync, verify, cut-over, backup, restore, drill, help.");
     }
 
     @ParameterizedTest

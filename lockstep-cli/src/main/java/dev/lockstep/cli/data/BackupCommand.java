@@ -31,40 +31,41 @@ import picocli.CommandLine.Option;
 @Command(
         name = "backup",
         description = {
-            "Keeps a snapshot of each shard and every later write in a folder, until you press Ctrl-C.",
-            "restore brings back a moment of it. It reads from replicas where it can, and writes nothing to the"
-                    + " source. If the command is stopped or killed, start it again: it continues."
+            "Backs up a deployment continuously, for point-in-time recovery.",
+            "Stores a snapshot of each shard and every later write in a directory, until Ctrl-C."
+                    + " Reads from replicas where possible, and never writes to the source. After a stop or a"
+                    + " crash, run the same command again to resume."
         },
         footer = {
             "",
-            "If the URI has no password, that of LOCKSTEP_SOURCE_AUTH is used, or else that of REDISCLI_AUTH.",
+            "If the URI has no password, LOCKSTEP_SOURCE_AUTH is used, then REDISCLI_AUTH.",
             "",
-            "Exit codes, besides those in ${ROOT-COMMAND-NAME} --help:",
-            "  0    stopped by Ctrl-C, or --once or --moment is done",
-            "  130  --once or --moment was stopped before it was done",
+            "Exit codes (see also ${ROOT-COMMAND-NAME} --help):",
+            "  0    stopped by Ctrl-C, or --once or --moment completed",
+            "  130  --once or --moment was interrupted",
             "",
             "Example:",
             "  ${ROOT-COMMAND-NAME} backup --from redis-cluster://10.0.0.1:7000 --dir /var/backups/redis"
         })
 public final class BackupCommand implements Callable<Integer> {
     private static final String LIMITATIONS_NOTICE =
-            "A backup has keys and functions, but no ACL users and no settings.";
+            "Backups contain keys and functions, but not ACL users or server configuration.";
     private static final List<String> INCOMPATIBLE_WITH_MOMENT =
             List.of("--every", "--keep", "--moment-every", "--pack", "--after", "--upload-lag", "--once");
 
     @Option(
             names = "--from",
             paramLabel = "URI",
-            description = "The deployment, best in quotes. Only --release needs none.",
+            description = "The deployment to back up, as a URI or HOST:PORT. Required except with --release.",
             converter = DeploymentConverter.ForSource.class,
             order = 1)
     private @Nullable Deployment from;
 
     @Option(
             names = "--dir",
-            paramLabel = "FOLDER",
+            paramLabel = "DIR",
             required = true,
-            description = "A new or an empty folder, or the one of an earlier backup of this deployment.",
+            description = "The backup directory: new, empty, or holding an earlier backup of this deployment.",
             order = 2)
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Path folder;
@@ -72,84 +73,86 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(
             names = "--every",
             paramLabel = "TIME",
-            description = "How often each shard gets a new snapshot. Default: 24h.",
+            description = "Interval between snapshots of each shard. Default: 24h.",
             order = 3)
     private Duration snapshotInterval = Duration.ofHours(24);
 
     @Option(
             names = "--keep",
             paramLabel = "TIME",
-            description =
-                    "How long moments are kept, such as 30d. The two latest snapshots and their writes are always kept. Default: as before in this folder; 7d in a new one.",
+            description = "Retention period, such as 30d. The two latest snapshots and their writes are always"
+                    + " kept. Default: the directory's previous setting, or 7d.",
             order = 4)
     private Duration retention = Duration.ofDays(7);
 
     @Option(
             names = "--release",
             paramLabel = "NAME",
-            description =
-                    "Unpin this moment, and exit. When the source loses many keys, the moment before the loss is pinned: kept beyond --keep.",
+            description = "Unpin this restore point and exit. When the source loses many keys, the restore point"
+                    + " before the loss is pinned, which exempts it from --keep.",
             order = 6)
     private @Nullable String momentToRelease;
 
     @Option(
             names = "--moment-every",
             paramLabel = "TIME",
-            description = "How often to pause the source's writes briefly for an exact moment. Default: never.",
+            description = "Create a restore point that is consistent across shards at this interval. Each one"
+                    + " briefly pauses writes on the source. Default: never.",
             order = 5)
     private @Nullable Duration momentInterval;
 
     @Option(
             names = "--moment",
             paramLabel = "NAME",
-            description = "Add an exact moment with this name to the running backup, and exit.",
+            description = "Add a named restore point, consistent across shards, to the running backup, and exit.",
             order = 6)
     private @Nullable String moment;
 
-    @Option(names = "--once", description = "Exit as soon as a new moment can be restored.", order = 7)
+    @Option(names = "--once", description = "Exit as soon as a new restore point is available.", order = 7)
     private boolean once;
 
-    @Option(names = "--pack", description = "Compress each finished file with gzip.", order = 8)
+    @Option(names = "--pack", description = "Compress each completed file with gzip.", order = 8)
     private boolean pack;
 
     @Option(
             names = "--after",
             paramLabel = "PROGRAM",
-            description =
-                    "Run this program in the folder for each finished file, with the file's path as its one argument.",
+            description = "Run this program for each completed file, for example to upload it. It runs in the"
+                    + " backup directory, with the file's path as its only argument.",
             order = 9)
     private @Nullable Path hookProgram;
 
     @Option(
             names = "--upload-lag",
             paramLabel = "TIME",
-            description = "How far the files uploaded by --after may lag behind the backup, at least 1m. Default: 1h.",
+            description = "Maximum time by which the uploads of --after may lag behind the backup, at least 1m."
+                    + " Default: 1h.",
             order = 9)
     private Duration uploadLag = Duration.ofHours(1);
 
     @Option(
             names = "--ignore-source-memory",
-            description =
-                    "Start even if the replication backlog would fill the source's maxmemory. The source may then refuse writes.",
+            description = "Start even if the replication backlog would fill the source's maxmemory. The source"
+                    + " may then reject writes.",
             order = 10)
     private boolean ignoreSourceMemory;
 
     @Option(
             names = "--psync-command",
             paramLabel = "NAME",
-            description = "The name of PSYNC at the source, if it was renamed there. Default: PSYNC.",
+            description = "Name of the PSYNC command, if it is renamed on the source. Default: PSYNC.",
             order = 11)
     private String psyncCommand = "PSYNC";
 
     @Option(
             names = "--psync-command-at",
             paramLabel = "NODE=NAME",
-            description = "The same for one node, given as HOST:PORT. Can be repeated.",
+            description = "Name of the PSYNC command on one node, as HOST:PORT=NAME. Can be repeated.",
             converter = NodePsync.Converter.class,
             order = 11)
     private NodePsync[] psyncCommandAt = {};
 
-    @Option(names = "--log", description = "Print each event on stderr with the time and a level.", order = 12)
+    @Option(names = "--log", description = "Log events to stderr with a timestamp and a level.", order = 12)
     private boolean log;
 
     @Mixin
@@ -172,12 +175,16 @@ public final class BackupCommand implements Callable<Integer> {
         Output output = common.output(log);
         if (momentToRelease != null) {
             Backup.release(folder, momentToRelease);
-            output.event(Level.INFO, "The moment '" + momentToRelease + "' now expires as any other");
+            output.event(Level.INFO, "Unpinned restore point '" + momentToRelease + "'; normal retention now applies");
             printState(output);
             return ExitCode.OK.code();
         }
         Backup backup = common.validate(() -> configureBackup(output));
-        ExitCode whenStopped = once || moment != null ? ExitCode.INTERRUPTED : ExitCode.OK;
+        boolean keepsRunning = !once && moment == null;
+        if (keepsRunning) {
+            common.warnIfPasswordIsVisible(output, "LOCKSTEP_SOURCE_AUTH");
+        }
+        ExitCode whenStopped = keepsRunning ? ExitCode.OK : ExitCode.INTERRUPTED;
         Runnable afterStop = () -> printState(output);
         return StopSignal.run(
                 whenStopped,
@@ -191,12 +198,12 @@ public final class BackupCommand implements Callable<Integer> {
 
     private Backup configureBackup(Output output) {
         common.rejectOptions(
-                moment == null ? List.of() : INCOMPATIBLE_WITH_MOMENT, "--moment; give it to the backup that runs");
+                moment == null ? List.of() : INCOMPATIBLE_WITH_MOMENT, "--moment; set it on the running backup instead");
         if (from == null) {
             throw common.usageError("Missing required option: '--from=URI'");
         }
         if (uploadLag.toMinutes() < 1) {
-            throw common.usageError("--upload-lag is " + uploadLag.toSeconds() + " s; expected 1m or more");
+            throw common.usageError("--upload-lag must be at least 1m, but was " + uploadLag.toSeconds() + "s");
         }
         Backup backup = withRetention(Backup.of(from, folder), output)
                 .every(snapshotInterval)
@@ -219,8 +226,7 @@ public final class BackupCommand implements Callable<Integer> {
             backup = backup.psyncCommand(each.node(), each.name());
         }
         if (hookProgram != null && !(Files.isRegularFile(hookProgram) && Files.isExecutable(hookProgram))) {
-            throw common.usageError("--after is not the path of a program that this user may run."
-                    + " For a command with arguments, write a script");
+            throw common.usageError("--after must be the path of an executable file. To pass arguments, use a wrapper script");
         }
         backup = hookProgram == null
                 ? backup
@@ -242,8 +248,8 @@ public final class BackupCommand implements Callable<Integer> {
         }
         output.event(
                 Level.WARN,
-                "--keep " + number + " has no unit, and would keep only " + number + " seconds. So this backup deletes"
-                        + " nothing. Write " + number + "d for days, or " + number + "s if you mean it");
+                "--keep " + number + " has no unit, so it would mean " + number
+                        + "s. To be safe, no backup files will be deleted. Use " + number + "d for days, or " + number + "s for seconds");
         return backup.delete(false);
     }
 
@@ -254,7 +260,7 @@ public final class BackupCommand implements Callable<Integer> {
             } catch (IllegalArgumentException e) {
                 throw common.usageError(String.valueOf(e.getMessage()));
             }
-            output.event(Level.INFO, "The backup has the exact moment '" + moment + "'");
+            output.event(Level.INFO, "Created consistent restore point '" + moment + "'");
         } else if (once) {
             backup.once();
         } else {
@@ -279,10 +285,10 @@ public final class BackupCommand implements Callable<Integer> {
     }
 
     private void print(Facts facts, Output output) {
-        output.line(folder + " (" + SizeConverter.format(facts.bytes) + ") has "
+        output.line("Backup in " + folder + " (" + SizeConverter.format(facts.bytes) + "): "
                 + (facts.latest == null
-                        ? "no sound moment."
-                        : "moments from " + facts.oldest + " to " + facts.latest + "."));
+                        ? "no usable restore point."
+                        : "restore points from " + facts.oldest + " to " + facts.latest + "."));
         output.line(LIMITATIONS_NOTICE);
     }
 }

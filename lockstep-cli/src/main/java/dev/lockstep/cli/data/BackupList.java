@@ -2,6 +2,7 @@ package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.DurationConverter;
 import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.Plural;
 import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.cli.shared.Table;
 import dev.lockstep.sync.BackupListing;
@@ -97,10 +98,10 @@ record BackupList(
         output.line("Backup of " + deployment
                 + (keepSeconds == null
                         ? ""
-                        : ", made with --keep " + DurationConverter.format(Duration.ofSeconds(keepSeconds)))
-                + ". This list compares no checksums; verify does.");
+                        : ", retention " + DurationConverter.format(Duration.ofSeconds(keepSeconds)))
+                + ". Checksums were not checked; use verify for that.");
         // A title that starts with '>' aligns its column to the right.
-        Table table = new Table("FROM", "TO", ">KEYS FROM", ">KEYS TO", ">SIZE", "THEN");
+        Table table = new Table("FROM", "TO", ">KEYS AT START", ">KEYS AT END", ">SIZE", "FOLLOWED BY");
         for (Period period : periods) {
             String gapNote = gaps.stream()
                     .filter(gap -> gap.from().equals(period.to))
@@ -116,27 +117,28 @@ record BackupList(
                     gapNote);
         }
         if (periods.isEmpty()) {
-            output.line("It has no sound moment by the clock.");
+            output.line("No time range can be restored.");
         } else {
             table.lines().forEach(line -> output.line(line.toString()));
         }
-        moments.forEach(moment -> output.line("Exact moment: " + moment.name() + ", " + moment.time()));
+        moments.forEach(moment -> output.line("Consistent restore point: " + moment.name() + ", " + moment.time()));
         String lastHeading = "";
         for (Incident item : incidents) {
-            String heading = item.what + ", seen at " + item.time + ".";
+            String heading = item.what + ", detected at " + item.time + ".";
             if (!heading.equals(lastHeading)) {
                 output.line(heading);
             }
             lastHeading = heading;
             String label = switch (item.candidate) {
-                case LAST -> "Before that";
+                case LAST -> "Restore point before the loss";
                 case EARLIEST -> "Earliest candidate";
                 case LATEST -> "Latest candidate";
-                case PEAK -> "Last peak before that (a later moment may be better)";
+                case PEAK -> "Last peak in key count before the loss (a later restore point may be better)";
             };
-            output.line("  " + label + ": " + item.moment + ", with " + formatKeyCount(item.keys) + " keys, at "
-                    + item.momentTime + (item.pinned ? ". It is pinned until backup --release" : ""));
+            output.line("  " + label + ": " + item.moment + ", "
+                    + (item.keys == null ? "key count unknown" : Plural.of(item.keys, "key")) + ", at "
+                    + item.momentTime + (item.pinned ? " (pinned; unpin with backup --release)" : ""));
         }
-        damage.forEach(place -> output.line("Damage: " + place));
+        damage.forEach(place -> output.line("Corrupt: " + place));
     }
 }

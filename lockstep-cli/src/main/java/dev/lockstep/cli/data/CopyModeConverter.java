@@ -12,7 +12,7 @@ final class CopyModeConverter implements ITypeConverter<Way> {
         try {
             return Way.valueOf(text.toUpperCase(Locale.ROOT).replace('-', '_'));
         } catch (IllegalArgumentException e) {
-            throw new TypeConversionException("'" + text + "' is no way; expected auto, psync or key-by-key");
+            throw new TypeConversionException("'" + text + "' is not a valid mode; expected auto, psync or key-by-key");
         }
     }
 }

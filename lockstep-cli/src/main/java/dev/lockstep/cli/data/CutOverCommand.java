@@ -26,24 +26,26 @@ import picocli.CommandLine.Option;
 @Command(
         name = "cut-over",
         description = {
-            "Tells a running sync to end its copy, so that the application can switch to the target.",
-            "The order goes through the target, so sync may run anywhere, also as a service. It compares both sides while"
-                    + " writes go on. Then it pauses the source's writes, or tells you to stop the writers if the source"
-                    + " cannot pause, and compares the rest. This command shows the progress, and says when to switch.",
-            "Ctrl-C calls the cut-over off, and sync goes on copying.",
-            "With --source-lost it promotes a standby without its source, whether sync runs or not. It says up to when the"
-                    + " target has the source's writes. If it is interrupted, run it again."
+            "Completes a migration, so the application can switch to the target.",
+            "The request reaches the running sync through the target, so sync can run on any host."
+                    + " Sync compares source and target while writes continue. It then pauses writes on the"
+                    + " source (or asks you to stop the writers, if the source cannot pause) and compares the"
+                    + " remaining keys. This command shows the progress and reports when to switch.",
+            "Ctrl-C cancels the cut-over, and sync keeps running.",
+            "With --source-lost, promotes a standby whose source is down, whether or not sync is"
+                    + " running, and reports up to what time the target has the source's writes. If"
+                    + " interrupted, run it again."
         },
         footer = {
             "",
-            "If the URI has no password, that of LOCKSTEP_TARGET_AUTH is used, or else that of REDISCLI_AUTH. For sentinels"
-                    + " these are LOCKSTEP_TARGET_SENTINEL_AUTH and REDIS_SENTINEL_PASSWORD.",
+            "If the URI has no password, LOCKSTEP_TARGET_AUTH is used, then REDISCLI_AUTH. For"
+                    + " sentinels, LOCKSTEP_TARGET_SENTINEL_AUTH is used, then REDIS_SENTINEL_PASSWORD.",
             "",
-            "Exit codes, besides those in ${ROOT-COMMAND-NAME} --help:",
+            "Exit codes (see also ${ROOT-COMMAND-NAME} --help):",
             "  0    done: point the application to the target now",
-            "  1    no sync took the order, or the cut-over was refused or failed",
-            "  3    the two sides differ",
-            "  130  called off by Ctrl-C",
+            "  1    no sync responded, or the cut-over was refused or failed",
+            "  3    source and target differ",
+            "  130  cancelled with Ctrl-C",
             "",
             "Examples:",
             "  ${ROOT-COMMAND-NAME} cut-over --to redis-cluster://new:7000",
@@ -52,13 +54,13 @@ import picocli.CommandLine.Option;
 public final class CutOverCommand implements Callable<Integer> {
 
     static final String STOP_THE_WRITERS =
-            "Stop the writers now. The cut-over sees by itself when they have stopped, and then tells you to switch.";
+            "Stop the writers now. The cut-over detects when writes have stopped, and then reports when to switch.";
 
     @Option(
             names = "--to",
             paramLabel = "URI",
             required = true,
-            description = "The target that sync was given.",
+            description = "The target of the sync, as a URI or HOST:PORT.",
             converter = DeploymentConverter.ForTarget.class,
             order = 1)
     @SuppressWarnings("NullAway.Init") // picocli sets it
@@ -67,66 +69,64 @@ public final class CutOverCommand implements Callable<Integer> {
     @Option(
             names = "--copy-name",
             paramLabel = "NAME",
-            description = "The name of the copy, if sync was given one.",
+            description = "The --copy-name of the sync, if it has one.",
             order = 2)
     private @Nullable String copyName;
 
     @Option(
             names = "--hold",
             paramLabel = "TIME",
-            description =
-                    "How much longer a paused source accepts no writes after the cut-over, at least 10s. Default: 60s.",
+            description = "How long to keep writes on the source paused after the cut-over, at least 10s."
+                    + " Default: 60s.",
             order = 3)
     private Duration extraPause = Duration.ofMinutes(1);
 
     @Option(
             names = "--no-pause",
-            description = "Do not pause the source's writes, but tell me when to stop the writers.",
+            description = "Do not pause writes on the source; prompt to stop the writers instead.",
             order = 4)
     private boolean noPause;
 
     @Option(
             names = "--quiet-for",
             paramLabel = "TIME",
-            description =
-                    "Without a pause: how long the source must at least be without a write before the writers count as"
-                            + " stopped. Default: 1.5s, or longer if the writes had long gaps.",
+            description = "Without a pause, how long the source must receive no writes before the writers are"
+                    + " considered stopped. Default: 1.5s, or longer if writes were infrequent.",
             order = 4)
     private Duration quietPeriod = Duration.ZERO;
 
     @Option(
             names = "--compare-paused",
-            description =
-                    "Compare every key while writes are paused or stopped. Default: only the keys that changed last.",
+            description = "Compare all keys while writes are paused or stopped. Default: only the most recently"
+                    + " changed keys.",
             order = 5)
     private boolean comparePaused;
 
     @Option(
             names = "--source-lost",
-            description =
-                    "End the copy without the source. A running sync first applies what it has received. The source's later"
-                            + " writes are lost.",
+            description = "Promote the target without the source. A running sync first applies the data it has"
+                    + " received. Later writes to the source are lost.",
             order = 10)
     private boolean sourceLost;
 
     @Option(
             names = "--dry-run",
-            description = "With --source-lost: only say what the target has, and what would be refused.",
+            description = "With --source-lost, only report the state of the target and anything that would block"
+                    + " the promotion.",
             order = 11)
     private boolean dryRun;
 
     @Option(
             names = "--accept-incomplete",
-            description =
-                    "With --source-lost: go on although the full copy has not finished, the target has lost keys, or sync"
-                            + " cannot apply what it has received.",
+            description = "With --source-lost, proceed even if the full copy is unfinished, the target has lost"
+                    + " keys, or sync cannot apply the data it has received.",
             order = 12)
     private boolean acceptIncomplete;
 
     @Option(
             names = "--ignore-live-source",
-            description =
-                    "With --source-lost: go on although sync still reaches the source, or does not say whether it does.",
+            description = "With --source-lost, proceed even if sync can still reach the source, or does not"
+                    + " report whether it can.",
             order = 13)
     private boolean ignoreLiveSource;
 
@@ -145,7 +145,7 @@ public final class CutOverCommand implements Callable<Integer> {
         }
         common.rejectOptions(
                 List.of("--dry-run", "--accept-incomplete", "--ignore-live-source"),
-                "a source that still runs; it goes with --source-lost");
+                "a regular cut-over; it requires --source-lost");
         CutOverOrder request = common.validate(this::buildRequest).listener(new CutOverListener() {
             @Override
             public void step(String line) {
@@ -170,7 +170,7 @@ public final class CutOverCommand implements Callable<Integer> {
 
     private int promote(Output output) throws Exception {
         common.rejectOptions(
-                List.of("--hold", "--no-pause", "--quiet-for", "--compare-paused"), "a lost source; leave it out");
+                List.of("--hold", "--no-pause", "--quiet-for", "--compare-paused"), "--source-lost");
         Promotion promotion = common.validate(
                 () -> (copyName == null ? Promotion.of(to) : Promotion.of(to).copyName(copyName))
                         .dryRun(dryRun)
@@ -184,7 +184,7 @@ public final class CutOverCommand implements Callable<Integer> {
         return StopSignal.run(
                 ExitCode.INTERRUPTED,
                 task,
-                () -> output.progress("Stopped. Do not switch the application before you have run the command again."));
+                () -> output.progress("Interrupted. Run the command again before you switch the application to the target."));
     }
 
     /** The name of sync's key for slot 0, with which the names of its other keys in that slot begin. */
@@ -199,8 +199,8 @@ public final class CutOverCommand implements Callable<Integer> {
     private String adviceAfterFailure(CutOverFacts facts) {
         return "sync keeps running"
                 + (facts.exitCode() == ExitCode.FINDINGS
-                        ? ". Stop whatever else writes to the target. Then make sync copy everything again, with DEL '"
-                                + checkpointKey() + "' at the target"
+                        ? ". Stop all other writers to the target, then force a new full copy by running DEL '"
+                                + checkpointKey() + "' on the target"
                         : "");
     }
 

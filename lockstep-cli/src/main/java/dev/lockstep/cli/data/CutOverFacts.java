@@ -54,16 +54,16 @@ record CutOverFacts(
         verification.print(output);
         output.line("");
         if (cutOver) {
-            output.line("The copy has ended. Point the application to " + withoutLogin(to) + " now.");
+            output.line("Cut-over complete. Point the application to " + withoutLogin(to) + " now.");
             output.line(
                     heldMillis == 0
-                            ? "The source is not paused. What a client writes there from now on does not reach the target."
-                            : "The source has taken no writes for " + formatMillis(pausedMillis)
-                                    + ", and takes none for another " + formatMillis(heldMillis)
-                                    + ". After that it accepts writes again.");
+                            ? "The source is not paused. Any further writes to it will not reach the target."
+                            : "Writes on the source have been paused for " + formatMillis(pausedMillis)
+                                    + " and stay paused for another " + formatMillis(heldMillis)
+                                    + ". After that, the source accepts writes again.");
         } else {
-            output.line("No cut-over: the source takes writes again (it took none for " + formatMillis(pausedMillis)
-                    + "). The copy is unchanged, and " + adviceAfterFailure + ".");
+            output.line("Cut-over aborted: the source accepts writes again (paused for " + formatMillis(pausedMillis)
+                    + "). The sync state is unchanged, and " + adviceAfterFailure + ".");
         }
     }
 

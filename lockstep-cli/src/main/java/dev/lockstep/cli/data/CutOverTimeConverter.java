@@ -14,7 +14,8 @@ final class CutOverTimeConverter implements ITypeConverter<Instant> {
         Instant time = new RestorePointArgument.Converter().convert(text).time();
         if (time == null) {
             throw new TypeConversionException(
-                    "'" + text + "' is no time; expected that of the cut-over, which sync names when it refuses");
+                    "'" + text + "' is not a timestamp; expected the time of the cut-over, which sync prints when it"
+                            + " refuses to start");
         }
         return time;
     }

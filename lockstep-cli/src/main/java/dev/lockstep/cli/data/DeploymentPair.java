@@ -16,7 +16,7 @@ final class DeploymentPair {
             names = "--from",
             paramLabel = "URI",
             required = true,
-            description = "The source, best in quotes.",
+            description = "The source, as a URI or HOST:PORT.",
             converter = SourceArgument.Converter.class,
             order = 1)
     @SuppressWarnings("NullAway.Init") // picocli sets it
@@ -26,7 +26,7 @@ final class DeploymentPair {
             names = "--to",
             paramLabel = "URI",
             required = true,
-            description = "The target, which should have the same data.",
+            description = "The target, as a URI or HOST:PORT.",
             converter = DeploymentConverter.ForTarget.class,
             order = 2)
     @SuppressWarnings("NullAway.Init") // picocli sets it
@@ -49,7 +49,7 @@ final class DeploymentPair {
     Deployment from() {
         Deployment deployment = from.deployment();
         if (deployment == null) {
-            throw new IllegalArgumentException("--from names files; expected a deployment. Load them with sync first");
+            throw new IllegalArgumentException("Invalid value for --from: expected a deployment, not files. Load the files with sync first");
         }
         return deployment;
     }

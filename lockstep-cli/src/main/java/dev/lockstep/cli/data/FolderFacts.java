@@ -2,6 +2,7 @@ package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.DurationConverter;
 import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.Plural;
 import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.sync.BackupState;
@@ -9,7 +10,6 @@ import dev.lockstep.sync.FileCheck;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -46,24 +46,24 @@ record FolderFacts(
         static AgeCheck of(
                 Optional<Instant> latestRestorable, Optional<String> staleReason, Duration maxAge, Instant now) {
             if (latestRestorable.isEmpty()) {
-                return new AgeCheck(false, null, "the latest moment cannot be restored");
+                return new AgeCheck(false, null, "the latest restore point is not usable");
             }
             Instant time = latestRestorable.get();
             if (BackupReport.isInFuture(time, now)) {
                 return new AgeCheck(
-                        false, time.toString(), "the latest moment is in the future, so its age is not known");
+                        false, time.toString(), "the latest restore point is in the future, so its age is unknown");
             }
             boolean ok = !time.plus(maxAge).isBefore(now);
             if (ok && staleReason.isPresent()) {
                 return new AgeCheck(
                         false,
                         time.toString(),
-                        "the latest moment can be restored, but is stale: " + staleReason.get());
+                        "the latest restore point is usable, but stale: " + staleReason.get());
             }
             return new AgeCheck(
                     ok,
                     time.toString(),
-                    "the latest moment can be restored, " + (ok ? "and is not" : "but is") + " older than "
+                    "the latest restore point is usable, " + (ok ? "and not" : "but") + " older than "
                             + DurationConverter.format(maxAge));
         }
     }
@@ -87,25 +87,20 @@ record FolderFacts(
     }
 
     void print(Output output) {
-        output.line(String.format(
-                Locale.ROOT,
-                "%s: read %,d keys and %,d commands (%s)",
-                verdict,
-                keys,
-                commands,
-                SizeConverter.format(bytes)));
-        damage.forEach(place -> output.line("  damage: " + place));
+        output.line(verdict + ": read " + Plural.of(keys, "key") + " and " + Plural.of(commands, "command") + " ("
+                + SizeConverter.format(bytes) + ")");
+        damage.forEach(place -> output.line("  corrupt: " + place));
         if (latest != null) {
-            output.line("  moments: from " + oldest + " to " + latest);
+            output.line("  restore points: from " + oldest + " to " + latest);
         }
         gaps.forEach(gap -> output.line("  gap: from " + gap.from() + " to " + gap.to() + ", because " + gap.why()));
-        moments.forEach(moment -> output.line("  exact moment: " + moment.name() + ", " + moment.time()));
+        moments.forEach(moment -> output.line("  consistent restore point: " + moment.name() + ", " + moment.time()));
         if (maxAge != null) {
             output.line((maxAge.ok ? "OK: " : "FAILED: ") + maxAge.why);
         }
         if (deep != null) {
             output.line("");
-            output.line("The restored data beside the living deployment. What was written since then differs too:");
+            output.line("Restored data compared with the live deployment (keys written since the backup also differ):");
             deep.print(output);
         }
     }

@@ -61,14 +61,14 @@ final class KeptKeysFile implements Closeable {
             String start = new String(in.readNBytes(HEADER.length()), StandardCharsets.UTF_8);
             if (!start.isEmpty() && !start.equals(HEADER)) {
                 throw new IllegalArgumentException(
-                        "--kept-keys would overwrite " + path + ", which is no such list. Name a new file");
+                        "--kept-keys would overwrite " + path + ", which is not a --kept-keys report. Choose another file");
             }
         }
     }
 
     private String writeErrorMessage(IOException e) {
-        return "--kept-keys cannot write " + path + " (" + e.getClass().getSimpleName() + ": " + e.getMessage()
-                + "). Name a file in a writable folder that has room";
+        return "Cannot write the --kept-keys file " + path + " (" + e.getClass().getSimpleName() + ": " + e.getMessage()
+                + "). Choose a writable directory with enough free space";
     }
 
     void add(KeptKey key) {

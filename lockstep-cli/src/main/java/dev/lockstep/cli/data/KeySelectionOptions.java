@@ -15,15 +15,15 @@ final class KeySelectionOptions {
     @Option(
             names = {"--include", "--match"},
             paramLabel = "PATTERN",
-            description =
-                    "Only keys that match this pattern, such as 'user:*'. A byte can be written as \\xHH. Can be repeated.",
+            description = "Include only keys that match this pattern, such as 'user:*'. Use \\xHH for a raw byte."
+                    + " Can be repeated.",
             order = 3)
     private List<String> include = new ArrayList<>();
 
     @Option(
             names = "--exclude",
             paramLabel = "PATTERN",
-            description = "No keys that match this pattern. Can be repeated.",
+            description = "Skip keys that match this pattern. Can be repeated.",
             order = 4)
     private List<String> exclude = new ArrayList<>();
 
@@ -31,7 +31,7 @@ final class KeySelectionOptions {
             names = "--databases",
             paramLabel = "N",
             split = ",",
-            description = "Numbers of databases. Default: all that have keys.",
+            description = "Database numbers to include. Default: all non-empty databases.",
             order = 5)
     private Set<Integer> databases = new TreeSet<>();
 
@@ -39,25 +39,24 @@ final class KeySelectionOptions {
             names = "--map-database",
             paramLabel = "FROM=TO",
             split = ",",
-            description = "A database of the source has another number at the target, such as 2=0. Can be repeated.",
+            description = "Map a source database to another number in the target, such as 2=0. Can be repeated.",
             order = 6)
     private List<String> mappedDatabases = new ArrayList<>();
 
     @Option(
             names = "--map-prefix",
             paramLabel = "OLD=NEW",
-            description =
-                    "Keys that begin with OLD begin with NEW at the target, such as old:=new:. Either may be empty. Can be"
-                            + " repeated.",
+            description = "Replace the key prefix OLD with NEW in the target, such as old:=new:. Either can be"
+                    + " empty. Can be repeated.",
             order = 6)
     private List<String> mappedPrefixes = new ArrayList<>();
 
     @Option(
             names = "--copy-name",
             paramLabel = "NAME",
-            description =
-                    "The name of this copy, if several sources are copied into one target. The options above must keep their"
-                            + " keys apart. Function libraries that only the target has are ignored.",
+            description = "Name of this copy, if several sources share one target. Use the options above to keep"
+                    + " their keys from overlapping. Function libraries that exist only in the target are"
+                    + " ignored.",
             order = 7)
     private @Nullable String copyName;
 
@@ -91,7 +90,7 @@ final class KeySelectionOptions {
 
     private static int parseDatabase(String pair, int side) {
         if (!pair.matches("\\s*\\d{1,9}\\s*=\\s*\\d{1,9}\\s*")) {
-            throw new IllegalArgumentException("--map-database got '" + pair + "'; expected two numbers, such as 2=0");
+            throw new IllegalArgumentException("Invalid value '" + pair + "' for --map-database: expected two numbers, such as 2=0");
         }
         return Integer.parseInt(pair.split("=", -1)[side].strip());
     }
@@ -99,7 +98,7 @@ final class KeySelectionOptions {
     private static String parsePrefix(String pair, int side) {
         String[] parts = pair.split("=", -1);
         if (parts.length != 2) {
-            throw new IllegalArgumentException("--map-prefix got '" + pair + "'; expected OLD=NEW, such as old:=new:."
+            throw new IllegalArgumentException("Invalid value '" + pair + "' for --map-prefix: expected OLD=NEW, such as old:=new:."
                     + " Write an equals sign within a prefix as \\x3d");
         }
         return parts[side];

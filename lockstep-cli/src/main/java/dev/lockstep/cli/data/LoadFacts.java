@@ -2,12 +2,12 @@ package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.Plural;
 import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.sync.LoadResult;
 import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Locale;
 
 /**
  * The result of loading RDB or AOF files into a deployment, as text and as JSON (see docs/json.md).
@@ -55,27 +55,17 @@ record LoadFacts(
 
     void print(Output output) {
         files.forEach(file -> output.line("Read " + file));
-        damage.forEach(place -> output.line("Left out: " + place + "."));
-        String contents = String.format(
-                Locale.ROOT,
-                "%,d keys%s and %,d commands (%s)",
-                keys,
-                commands == 0 ? "" : " in snapshots",
-                commands,
-                SizeConverter.format(bytes));
+        damage.forEach(place -> output.line("Skipped: " + place + "."));
+        String contents = Plural.of(keys, "key") + (commands == 0 ? "" : " in snapshots") + " and "
+                + Plural.of(commands, "command") + " (" + SizeConverter.format(bytes) + ")";
         if (!loaded) {
-            output.line("The files have " + contents
+            output.line("The files contain " + contents
                     + (memoryUnknown
-                            ? ". It is not known whether they fit into the target's memory; see the warning."
-                            : ". Nothing that was checked stands in the way of a load."));
+                            ? ". Cannot determine whether they fit in the target's memory; see the warning."
+                            : ". The checks found no blocking problems."));
             return;
         }
-        output.line(String.format(
-                Locale.ROOT,
-                "The files have %s. %s has %,d keys now%s.",
-                contents,
-                target,
-                targetKeys,
-                expired == 0 ? "" : String.format(Locale.ROOT, "; %,d had expired", expired)));
+        output.line("Processed " + contents + ". " + target + " now has " + Plural.of(targetKeys, "key")
+                + (expired == 0 ? "" : "; " + Plural.of(expired, "key") + " had already expired") + ".");
     }
 }

@@ -12,28 +12,27 @@ final class LoadTargetOptions {
 
     @Option(
             names = "--allow-eviction",
-            description = "Accept a target that evicts keys while files are loaded. Default: that fails the load.",
+            description = "Continue if the target evicts keys during the load. Default: fail.",
             order = 13)
     private boolean allowEviction;
 
     @Option(
             names = "--ignore-target-memory",
-            description =
-                    "Load files even if they will not fit into the target's maxmemory, and do not stop before it is full.",
+            description = "Load even if the data exceeds the target's maxmemory, and do not stop before the"
+                    + " target is full.",
             order = 13)
     private boolean ignoreTargetMemory;
 
     @Option(
             names = "--require-fit",
-            description = "Refuse files that may not fit into the target's maxmemory. Default: warn, and load them.",
+            description = "Refuse to load if the data might exceed the target's maxmemory. Default: warn and load.",
             order = 13)
     private boolean requireFit;
 
     @Option(
             names = "--kept-keys",
             paramLabel = "FILE",
-            description =
-                    "With --existing keep: list each key that is not loaded because the target has it, with its type.",
+            description = "With --existing keep, write the name and type of each skipped key to this file.",
             order = 13)
     private @Nullable Path keptKeysFile;
 
@@ -47,12 +46,12 @@ final class LoadTargetOptions {
             CommonOptions common)
             throws InterruptedException {
         if (requireFit && ignoreTargetMemory) {
-            throw common.usageError("--require-fit cannot go with --ignore-target-memory. Choose one of them");
+            throw common.usageError("--require-fit cannot be used with --ignore-target-memory");
         }
         Path path = keptKeysFile;
         if (path != null && !keepExisting) {
             throw common.usageError(
-                    "--kept-keys lists what --existing keep leaves alone. Add that option, or leave this one out");
+                    "--kept-keys requires --existing keep");
         }
         try (KeptKeysFile file = path == null ? null : common.validate(() -> new KeptKeysFile(path))) {
             if (file != null) {

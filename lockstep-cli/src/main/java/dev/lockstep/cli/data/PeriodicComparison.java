@@ -2,11 +2,13 @@ package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.FailureHandler;
 import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.Plural;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyListener;
 import dev.lockstep.sync.verify.VerifyProgress;
 import dev.lockstep.sync.verify.VerifyResult;
+import dev.lockstep.topology.Message;
 import dev.lockstep.watch.CopyState.Comparison;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -94,16 +96,21 @@ final class PeriodicComparison implements MeterBinder, AutoCloseable {
             report(verify.listener(new AbortIfNotLive()).run());
             return true;
         } catch (FellBehindException e) {
-            lastResult = new Comparison(Instant.now(), "failed", 0, 0, "the copy fell behind while it was compared");
-            LOG.info("The comparison was given up, because the copy fell behind. Another follows later");
+            lastResult = failed(Message.of("cli.comparison.fell-behind"));
+            LOG.info("Comparison cancelled because sync fell behind; it will be retried later");
         } catch (RuntimeException e) {
             if (!closed) {
-                String reason = FailureHandler.maskPasswords(e.getMessage() == null ? e.toString() : e.getMessage());
-                lastResult = new Comparison(Instant.now(), "failed", 0, 0, reason);
-                LOG.warn("The comparison failed, and the copy goes on: {}", reason, e);
+                Message message = Message.from(e);
+                String reason = FailureHandler.maskPasswords(message.toString());
+                lastResult = failed(reason.equals(message.toString()) ? message : Message.verbatim(reason));
+                LOG.warn("Comparison failed (sync continues): {}", reason, e);
             }
         }
         return false;
+    }
+
+    private static Comparison failed(Message reason) {
+        return new Comparison(Instant.now(), "failed", 0, 0, reason.toString(), reason);
     }
 
     private void report(VerifyResult result) {
@@ -119,15 +126,15 @@ final class PeriodicComparison implements MeterBinder, AutoCloseable {
         lastResult = comparison;
         String text = String.format(
                 Locale.ROOT,
-                "Comparison: %s, %,d keys compared, %,d differ, %,d would not settle",
+                "Comparison: %s, %s compared, %,d different, %,d inconclusive",
                 verdict,
-                result.keys(),
+                Plural.of(result.keys(), "key"),
                 different,
                 result.unsettled());
         if (example == null) {
             LOG.info("{}", text);
         } else {
-            LOG.warn("{}. One of the differences: {}. '{} verify' names more", text, example, Output.commandName());
+            LOG.warn("{}. Example: {}. Run '{} verify' to list the differences", text, example, Output.commandName());
         }
     }
 
@@ -137,12 +144,12 @@ final class PeriodicComparison implements MeterBinder, AutoCloseable {
         Comparison result = lastWithVerdict;
         if (result != null) {
             Gauge.builder("lockstep.verify.different", result::different)
-                    .description("Keys that differed in the copy's last comparison")
+                    .description("Keys that differed in the last comparison")
                     .register(registry);
             Gauge.builder(
                             "lockstep.verify.age.seconds",
                             () -> Duration.between(result.at(), Instant.now()).toMillis() / 1_000.0)
-                    .description("The age of the last comparison that gave a verdict")
+                    .description("Time since the last completed comparison")
                     .baseUnit("seconds")
                     .register(registry);
         }

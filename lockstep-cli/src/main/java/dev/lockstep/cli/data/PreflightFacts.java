@@ -2,6 +2,7 @@ package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.FailureHandler;
 import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.Plural;
 import dev.lockstep.sync.Preflight;
 import dev.lockstep.topology.ShellText;
 import java.util.List;
@@ -58,11 +59,11 @@ record PreflightFacts(int schemaVersion, String from, String to, boolean ready, 
 
     static String verdict(long failures, long unchecked) {
         if (failures > 0) {
-            return failures + (failures == 1 ? " thing stands" : " things stand") + " in the way.";
+            return "Found " + Plural.of(failures, "blocking problem") + ".";
         }
         return unchecked == 0
-                ? "Nothing stands in the way."
-                : unchecked + (unchecked == 1 ? " check" : " checks")
-                        + " could not be completed; see the warnings. The others found no obstacle.";
+                ? "No blocking problems found."
+                : Plural.of(unchecked, "check")
+                        + " could not be completed; see the warnings. The other checks found no blocking problems.";
     }
 }

@@ -2,6 +2,7 @@ package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.Plural;
 import dev.lockstep.sync.PromotionResult;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.SlotRange;
@@ -33,7 +34,7 @@ record PromotionFacts(
             }
             return label
                     + (syncedUntil == null
-                            ? "the full copy has finished. It is not known up to when the target has the later writes."
+                            ? "the full copy is complete, but the time of the last replicated write is unknown."
                             : "the target has every write before " + withAge(syncedUntil, now) + ".");
         }
     }
@@ -69,14 +70,14 @@ record PromotionFacts(
 
     /** @param keyPrefix the prefix of the copy's own keys in the target */
     void print(Output output, String keyPrefix, Instant now) {
-        output.line("The copy from " + from + ":");
+        output.line("Sync from " + from + ":");
         shards.forEach(shard -> output.line("  " + shard.describe(now)));
-        output.line(String.format(Locale.ROOT, "  Keys that awaited a repair: %,d.", keysAwaitingRepair)
+        output.line(String.format(Locale.ROOT, "  Keys waiting to be copied again: %,d.", keysAwaitingRepair)
                 + (keysAwaitingRepair == 0
                         ? ""
-                        : " They may be missing or incomplete. SMEMBERS '" + keyPrefix + ":doubts' lists them."));
+                        : " They may be missing or incomplete. List them with SMEMBERS '" + keyPrefix + ":doubts'."));
         if (unappliedBytes > 0) {
-            output.line(String.format(Locale.ROOT, "  Not applied from sync's spool: %,d bytes.", unappliedBytes));
+            output.line("  Received by sync but not applied: " + Plural.of(unappliedBytes, "byte") + ".");
         }
         output.line("");
         warnings.forEach(warning -> output.line("Warning: " + warning + "."));
@@ -84,12 +85,13 @@ record PromotionFacts(
         if (promotedAt != null) {
             output.line("The target was promoted at " + withAge(promotedAt, now) + ". Point the application to "
                     + CutOverFacts.withoutLogin(to) + " now.");
-            output.line("If the source returns, it takes writes again. Keep the application away from it.");
+            output.line("If the source comes back, it will accept writes. Make sure that the application cannot"
+                    + " reach it.");
         } else {
             output.line(
                     refusals.isEmpty()
-                            ? "Nothing stands in the way. The target is not promoted yet."
-                            : "The target is not promoted.");
+                            ? "No blocking problems found. The target has not been promoted yet."
+                            : "The target was not promoted.");
         }
     }
 }

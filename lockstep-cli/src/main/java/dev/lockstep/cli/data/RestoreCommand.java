@@ -29,19 +29,21 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "restore",
         description = {
-            "Restores one moment of a backup into a deployment, or into the folders of servers.",
-            "The target may be of another kind than the source, and have another number of shards. All files are checked"
-                    + " before the target changes. The backup may be running meanwhile."
+            "Restores a backup to a point in time.",
+            "Writes to a running deployment (--to) or to data directories for new servers (--into)."
+                    + " The target can have a different topology and number of shards than the source. All"
+                    + " files are verified before the target is modified. The backup can keep running"
+                    + " meanwhile."
         },
         footer = {
             "",
-            "If the URI has no password, that of LOCKSTEP_TARGET_AUTH is used, or else that of REDISCLI_AUTH.",
+            "If the URI has no password, LOCKSTEP_TARGET_AUTH is used, then REDISCLI_AUTH.",
             "",
-            "Exit codes, besides those in ${ROOT-COMMAND-NAME} --help:",
+            "Exit codes (see also ${ROOT-COMMAND-NAME} --help):",
             "  0    restored",
-            "  1    the backup lacks that moment, the target has keys, or the command failed",
-            "  3    --salvage has left something out",
-            "  130  stopped before it was done",
+            "  1    no such restore point, the target is not empty, or another failure",
+            "  3    --salvage skipped data",
+            "  130  interrupted",
             "",
             "Example:",
             "  ${ROOT-COMMAND-NAME} restore backup --until 2026-12-22T14:30:00Z --to redis://new:6379"
@@ -77,16 +79,16 @@ public final class RestoreCommand implements Callable<Integer> {
         }
     }
 
-    @Parameters(paramLabel = "FOLDER", description = "The folder of the backup.")
+    @Parameters(paramLabel = "DIR", description = "The backup directory.")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Path folder;
 
     @Option(
             names = "--until",
             paramLabel = "TIME|NAME",
-            description =
-                    "A time with its zone such as 2026-12-22T14:30:00Z, seconds since 1970, or the name of an exact moment."
-                            + " Default: the latest moment.",
+            description = "The point in time to restore: a timestamp with a time zone such as"
+                    + " 2026-12-22T14:30:00Z, a Unix timestamp, or the name of a restore point. Default: the"
+                    + " latest.",
             converter = RestorePointArgument.Converter.class,
             order = 0)
     private RestorePointArgument until = RestorePointArgument.LATEST;
@@ -94,22 +96,21 @@ public final class RestoreCommand implements Callable<Integer> {
     @Option(
             names = "--to",
             paramLabel = "URI",
-            description = "The deployment that gets the data.",
+            description = "The deployment to restore into, as a URI or HOST:PORT.",
             converter = DeploymentConverter.ForTarget.class,
             order = 1)
     private @Nullable Deployment to;
 
     @Option(
             names = "--into",
-            paramLabel = "FOLDER",
-            description =
-                    "Instead of --to: a new folder that gets a folder for each shard, from which a server starts.",
+            paramLabel = "DIR",
+            description = "Instead of --to, create this directory with one server data directory per shard.",
             order = 2)
     private @Nullable Path into;
 
     @Option(
             names = "--list",
-            description = "Only list what can be restored: times, keys, sizes, gaps, and losses of keys.",
+            description = "List the restorable time ranges, key counts, sizes, gaps and detected key losses, and exit.",
             order = 2)
     private boolean list;
 
@@ -119,25 +120,25 @@ public final class RestoreCommand implements Callable<Integer> {
     @Option(
             names = "--expiry",
             paramLabel = "HOW",
-            description =
-                    "true: keys expire at their true times, so those that are overdue are gone. as-then: each key has as long"
-                            + " to live as it had at the moment. Default: true.",
+            description = "How to restore TTLs. true: keep the original expiry times, so keys that have expired"
+                    + " since are not restored. as-then: give each key the TTL it had at the restore point."
+                    + " Default: true.",
             order = 9)
     private Expiry expiry = Expiry.TRUE;
 
     @Option(
             names = "--existing",
             paramLabel = "WHAT",
-            description =
-                    "What to do if the target has keys that the options select. fail: restore nothing. keep: leave them alone, and add the missing ones. replace: remove them"
-                            + " first. wipe: empty the whole target first. Default: fail.",
+            description = "How to handle selected keys that are already in the target. fail: restore nothing."
+                    + " keep: keep them and add the missing keys. replace: delete them first. wipe: empty the"
+                    + " whole target first. Default: fail.",
             order = 10)
     private Existing existing = Existing.FAIL;
 
     @Option(
             names = "--rate",
             paramLabel = "N",
-            description = "Limit per second: a number of keys and commands such as 5000, or of bytes such as 20M.",
+            description = "Limit writes per second, in keys and commands (5000) or in bytes (20M). Default: no limit.",
             converter = Rate.Converter.class,
             order = 11)
     private Rate rate = Rate.NONE;
@@ -146,21 +147,21 @@ public final class RestoreCommand implements Callable<Integer> {
             names = "--lose",
             paramLabel = "WHAT",
             split = ",",
-            description = "Parts of values to drop if the target cannot hold them; see sync --help.",
+            description = "Data to drop if the target does not support it; see sync --help.",
             order = 12)
     private String[] droppedFeatures = {};
 
     @Option(
             names = "--salvage",
-            description =
-                    "If the moment is missing or damaged, restore each shard as far as it goes. Default: restore nothing.",
+            description = "If the restore point is missing or corrupt, restore as much of each shard as possible."
+                    + " Default: restore nothing.",
             order = 13)
     private boolean salvage;
 
     @Mixin
     private final LoadTargetOptions loadOptions = new LoadTargetOptions();
 
-    @Option(names = "--dry-run", description = "Check the files and the target, and change no data.", order = 14)
+    @Option(names = "--dry-run", description = "Check the backup and the target without changing any data.", order = 14)
     private boolean dryRun;
 
     @Mixin
@@ -182,7 +183,7 @@ public final class RestoreCommand implements Callable<Integer> {
             } else if (into != null && to == null) {
                 facts = restoreToFolders(into, progress);
             } else {
-                throw common.usageError("Give either --to URI or --into FOLDER; or --list to see what can be restored");
+                throw common.usageError("Specify either --to URI or --into DIR, or use --list to see the restore points");
             }
             output.result(facts, facts::print);
             LoadFacts load = facts.load();
@@ -218,9 +219,10 @@ public final class RestoreCommand implements Callable<Integer> {
     }
 
     private RestoreFacts restoreToFolders(Path folders, LoadProgress progress) throws InterruptedException {
-        common.rejectOptions(TARGET_ONLY_OPTIONS, "--into, which writes the files as they are; use --to");
+        common.rejectOptions(TARGET_ONLY_OPTIONS, "--into, which writes the data unchanged; use --to instead");
         if (expiry == Expiry.AS_THEN) {
-            throw common.usageError("--into writes the true expiry times; for --expiry as-then use --to");
+            throw common.usageError("--expiry as-then cannot be used with --into, which keeps the original expiry times;"
+                    + " use --to instead");
         }
         // False: --salvage is not available with --into.
         Restore restore = until.resolve(folder, false);

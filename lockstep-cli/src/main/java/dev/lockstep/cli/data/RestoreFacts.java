@@ -66,19 +66,20 @@ record RestoreFacts(
         }
         String when = time + " (" + BigDecimal.valueOf(epochMillis, 3) + ")";
         if (!leftOut.isEmpty()) {
-            leftOut.forEach(part -> output.line("Left out: " + part + "."));
-            output.line("This is no moment: each shard is restored as far as it goes, the latest up to " + when + ".");
+            leftOut.forEach(part -> output.line("Skipped: " + part + "."));
+            output.line("Partial restore: shards are restored as far as possible and may be at different times,"
+                    + " the latest at " + when + ".");
         } else if (load != null && !load.damage().isEmpty()) {
-            output.line("Because of the damage, this is not the whole moment " + when + ".");
+            output.line("Partial restore: some data of restore point " + when + " is corrupt.");
         } else if (exact) {
             output.line(
-                    "This is the exact moment '" + name + "', " + when + ": all shards were in this state at once.");
+                    "Restore point: '" + name + "', " + when + ", consistent across all shards.");
         } else if (name != null) {
             output.line(
-                    "This is the moment '" + name + "', " + when + ", which the backup has named for a loss of keys.");
+                    "Restore point: '" + name + "', " + when + ", marked automatically when the backup detected a key loss.");
         } else {
-            output.line("This is a moment by the clock, " + when
-                    + ": each shard was in its state then, give or take some milliseconds.");
+            output.line("Restore point: " + when
+                    + ", accurate to a few milliseconds on each shard.");
         }
     }
 
@@ -95,7 +96,7 @@ record RestoreFacts(
             }
             return "redis-server";
         } catch (IOException e) {
-            throw new UncheckedIOException(folder + " was written, but cannot be read: " + e + ". Check its disk", e);
+            throw new UncheckedIOException("Cannot read " + folder + " after writing it: " + e + ". Check the disk", e);
         }
     }
 }

@@ -16,22 +16,21 @@ final class ServiceOptions {
     @Option(
             names = "--interval",
             paramLabel = "TIME",
-            description = "How often to print the progress. Default: 1s, and 1m with --log.",
+            description = "How often to print progress. Default: 1s, or 1m with --log.",
             order = 31)
     private @Nullable Duration interval;
 
     @Option(
             names = "--log",
-            description = "Print a log on stderr: progress and events, each on one line with the time and a level.",
+            description = "Log progress and events to stderr, one line each with a timestamp and a level.",
             order = 32)
     private boolean log;
 
     @Option(
             names = "--listen",
             paramLabel = "ADDRESS",
-            description =
-                    "Serve /metrics, /healthz, /readyz, and the state that watch shows. Give a port such as 9641 for"
-                            + " 127.0.0.1, or HOST:PORT.",
+            description = "Serve /metrics, /healthz, /readyz and the status for watch --copy on HOST:PORT, or on"
+                    + " a port of 127.0.0.1 such as 9641.",
             order = 40)
     private @Nullable String listen;
 
@@ -41,15 +40,15 @@ final class ServiceOptions {
     @Option(
             names = "--verify-every",
             paramLabel = "TIME",
-            description =
-                    "Compare the two once the copy is live, and again this long after each comparison, such as 6h.",
+            description = "Compare source and target once the sync is live, and then again at this interval, such"
+                    + " as 6h.",
             order = 42)
     private @Nullable Duration verifyEvery;
 
     @Option(
             names = "--verify-rate",
             paramLabel = "N",
-            description = "Number of keys that such a comparison reads per second at most. Default: 5000.",
+            description = "Maximum keys read per second by --verify-every. Default: 5000.",
             order = 43)
     private @Nullable Long verifyRate;
 
@@ -82,11 +81,11 @@ final class ServiceOptions {
             return DEFAULT_VERIFY_RATE;
         }
         if (verifyEvery == null) {
-            throw new IllegalArgumentException("--verify-rate has no effect without --verify-every; add that");
+            throw new IllegalArgumentException("--verify-rate requires --verify-every");
         }
         if (verifyRate < 1) {
             throw new IllegalArgumentException(
-                    "--verify-rate got " + verifyRate + "; expected a number of keys above zero, such as 5000");
+                    "--verify-rate must be positive, but was " + verifyRate);
         }
         return verifyRate;
     }

@@ -27,7 +27,7 @@ record SourceArgument(@Nullable Deployment deployment, List<Path> files) {
         public SourceArgument convert(String text) {
             if (!text.regionMatches(true, 0, "file:", 0, "file:".length())) {
                 if (!text.contains("://") && text.matches("(?is)[./~].*|.*\\.(rdb|aof|gz)")) {
-                    throw new TypeConversionException("expected a URI. To load files, write file: before their path");
+                    throw new TypeConversionException("expected a URI or HOST:PORT. To load files, use file:PATH");
                 }
                 return new SourceArgument(new DeploymentConverter.ForSource().convert(text), List.of());
             }
@@ -45,7 +45,7 @@ record SourceArgument(@Nullable Deployment deployment, List<Path> files) {
         private static Path path(String text) {
             String path = text.replaceFirst(FILE_SCHEME_REGEX, "");
             if (path.isEmpty()) {
-                throw new TypeConversionException("a path is empty; expected one such as file:dump.rdb");
+                throw new TypeConversionException("the path is empty; expected a value such as file:dump.rdb");
             }
             return new ParsingConverter<>(TypedPath::of).convert(path);
         }

@@ -48,26 +48,29 @@ import picocli.CommandLine.Option;
 @Command(
         name = "sync",
         description = {
-            "Copies one deployment to another, and then every change, until you press Ctrl-C.",
-            "The two may be of different kinds, such as a single server and a Redis Cluster. Keys that only the target"
-                    + " has are removed. Nothing else may write to the target, except for other copies with --copy-name.",
-            "If the command is stopped or killed, start it again: it continues where it was, and applies nothing twice.",
-            "To end a migration, leave it running, and use the command cut-over.",
-            "With --from file:PATH it loads files once, and ends: a dump.rdb, an appendonlydir, an appendonly.aof, or a"
-                    + " folder that has some. Commas separate several paths."
+            "Copies one deployment to another, then replicates changes continuously.",
+            "Source and target can have different topologies, such as a single server and a Redis"
+                    + " Cluster. Keys that exist only in the target are deleted. Nothing else may write to"
+                    + " the target, except other syncs with --copy-name.",
+            "Runs until Ctrl-C. After a stop or a crash, run the same command again: it resumes and"
+                    + " applies no write twice. To complete a migration, leave it running and use the"
+                    + " cut-over command.",
+            "With --from file:PATH, loads files once and exits. PATH is a dump.rdb, an"
+                    + " appendonlydir, an appendonly.aof, or a directory that contains them. Separate several"
+                    + " paths with commas."
         },
         footer = {
             "",
-            "If a URI has no password, that of LOCKSTEP_SOURCE_AUTH or LOCKSTEP_TARGET_AUTH is used, or else that of"
-                    + " REDISCLI_AUTH. For sentinels these are LOCKSTEP_SOURCE_SENTINEL_AUTH,"
-                    + " LOCKSTEP_TARGET_SENTINEL_AUTH and REDIS_SENTINEL_PASSWORD.",
+            "If a URI has no password, LOCKSTEP_SOURCE_AUTH or LOCKSTEP_TARGET_AUTH is used, then"
+                    + " REDISCLI_AUTH. For sentinels, LOCKSTEP_SOURCE_SENTINEL_AUTH or"
+                    + " LOCKSTEP_TARGET_SENTINEL_AUTH is used, then REDIS_SENTINEL_PASSWORD.",
             "",
-            "For the forms of a URI see: ${ROOT-COMMAND-NAME} status --help",
+            "For the URI syntax, see: ${ROOT-COMMAND-NAME} status --help",
             "",
-            "Exit codes, besides those in ${ROOT-COMMAND-NAME} --help:",
-            "  0    stopped by Ctrl-C, or --until-caught-up, a cut-over or a load is done",
-            "  3    the two differ at the cut-over, or --salvage has left something out",
-            "  130  --until-caught-up, --cut-over or a load was stopped before it was done",
+            "Exit codes (see also ${ROOT-COMMAND-NAME} --help):",
+            "  0    stopped by Ctrl-C, or --until-caught-up, a cut-over or a load completed",
+            "  3    source and target differ at the cut-over, or --salvage skipped data",
+            "  130  --until-caught-up, --cut-over or a load was interrupted",
             "",
             "Examples:",
             "  ${ROOT-COMMAND-NAME} sync --from redis://old:6379 --to redis-cluster://new:7000",
@@ -102,27 +105,25 @@ public final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--member",
             paramLabel = "I/N",
-            description =
-                    "Share the copy of a cluster among N processes, each with its own --spool. This one is number I,"
-                            + " from 0 to N-1, and copies only its own slots. Default: one process copies all.",
+            description = "Split the sync of a cluster across N processes, each with its own --spool. This"
+                    + " process is number I (0 to N-1) and copies only its share of the slots. Default: a"
+                    + " single process.",
             order = 11)
     private Member member = Member.ONLY;
 
     @Option(
             names = "--spool",
-            paramLabel = "FOLDER",
-            description =
-                    "Folder for data that has arrived and is not applied yet. With the same folder, a restarted copy can"
-                            + " continue without copying everything again. Default: lockstep-spool.",
+            paramLabel = "DIR",
+            description = "Directory that buffers data not yet applied to the target. Reuse it after a restart to"
+                    + " resume without a new full copy. Default: lockstep-spool.",
             order = 11)
     private @Nullable Path spool;
 
     @Option(
             names = "--spool-size",
             paramLabel = "SIZE",
-            description =
-                    "Size limit of that folder for each shard of the source, such as 512M. It must have room for a snapshot"
-                            + " and for what is written meanwhile. Default: 8G.",
+            description = "Size limit of the spool directory per source shard, such as 512M. It must hold a"
+                    + " snapshot plus the writes made while the snapshot is copied. Default: 8G.",
             converter = SizeConverter.class,
             order = 12)
     private @Nullable Long spoolSize;
@@ -130,45 +131,41 @@ public final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--existing",
             paramLabel = "WHAT",
-            description =
-                    "What to do with keys that the target already has when a copy starts from the beginning. replace:"
-                            + " remove those that the source does not have. fail: refuse to start. wipe: empty the target first."
-                            + " Default: replace, but nothing is removed while the source holds no key at all. For files:"
-                            + " fail. keep, only for files: leave them alone, and add the missing ones.",
+            description = "How to handle keys already in the target when a new sync starts. replace: delete those"
+                    + " that are not in the source. fail: refuse to start. wipe: empty the target first. keep"
+                    + " (files only): keep them and add the missing keys. Default: fail for files; otherwise"
+                    + " replace, but nothing is deleted while the source is empty.",
             order = 10)
     private Existing existing = Existing.REPLACE;
 
     @Option(
             names = "--rate",
             paramLabel = "N",
-            description =
-                    "Limit for what is sent to the target per second: a number of keys (later of commands) such as 5000, or"
-                            + " of bytes such as 20M. Without PSYNC it also limits the reads at the source. Default: no limit.",
+            description = "Limit writes to the target per second, in keys or commands (5000) or in bytes (20M)."
+                    + " Without PSYNC, this also limits reads from the source. Default: no limit.",
             converter = Rate.Converter.class,
             order = 13)
     private Rate rate = Rate.NONE;
 
     @Option(
             names = "--ignore-source-memory",
-            description =
-                    "Start even if the backlog that a copy needs would fill the source's maxmemory, and eviction cannot"
-                            + " make room for it. The source may then refuse writes.",
+            description = "Start even if the replication backlog would fill the source's maxmemory and eviction"
+                    + " cannot make room. The source may then reject writes.",
             order = 14)
     private boolean ignoreSourceMemory;
 
     @Option(
             names = "--accept-loss",
-            description =
-                    "Copy a source that came back with less than half of its keys, and remove the others from the target."
-                            + " Holds until the copy is live again.",
+            description = "Continue even if the source came back with less than half of its keys, and delete the"
+                    + " lost keys from the target. Applies until the sync is live again.",
             order = 15)
     private boolean acceptLoss;
 
     @Option(
             names = "--pin-target",
-            description =
-                    "Remember the target in the spool folder, and refuse to start if its address leads to another deployment"
-                            + " that holds keys. Use it wherever sync is restarted automatically.",
+            description = "Record the target's identity in the spool directory, and refuse to start if its"
+                    + " address now points to a different, non-empty deployment. Recommended if sync is"
+                    + " restarted automatically.",
             order = 15)
     private boolean pinTarget;
 
@@ -176,18 +173,16 @@ public final class SyncCommand implements Callable<Integer> {
             names = "--lose",
             paramLabel = "WHAT",
             split = ",",
-            description =
-                    "Parts of values to drop if the target cannot hold them: field-expiry, member-expiry, released-entries,"
-                            + " duplicate-ids. Default: the copy stops at such a value.",
+            description = "Data to drop if the target does not support it: field-expiry, member-expiry,"
+                    + " released-entries, duplicate-ids. Default: stop with an error.",
             order = 16)
     private String[] droppedFeatures = {};
 
     @Option(
             names = "--way",
             paramLabel = "WAY",
-            description =
-                    "psync: copy as a replica does. key-by-key: read each key that changes, which promises less. Default: auto,"
-                            + " which is psync unless the source refuses it.",
+            description = "How to read the source. psync: replicate like a replica. key-by-key: read each changed"
+                    + " key, with weaker guarantees. Default: auto (psync, unless the source rejects it).",
             converter = CopyModeConverter.class,
             order = 17)
     private Way copyMode = Way.AUTO;
@@ -195,22 +190,22 @@ public final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--psync-command",
             paramLabel = "NAME",
-            description = "The name of PSYNC at the source, if it was renamed there. Default: PSYNC.",
+            description = "Name of the PSYNC command, if it is renamed on the source. Default: PSYNC.",
             order = 17)
     private String psyncCommand = "PSYNC";
 
     @Option(
             names = "--psync-command-at",
             paramLabel = "NODE=NAME",
-            description = "The same for one node, given as HOST:PORT. Can be repeated.",
+            description = "Name of the PSYNC command on one node, as HOST:PORT=NAME. Can be repeated.",
             converter = NodePsync.Converter.class,
             order = 17)
     private NodePsync[] psyncCommandAt = {};
 
     @Option(
             names = "--salvage",
-            description =
-                    "For files: load what is before the first damage of each server's files. Default: load nothing.",
+            description = "If files are corrupt, load each server's data up to the first corruption. Default:"
+                    + " load nothing.",
             order = 18)
     private boolean salvage;
 
@@ -219,55 +214,51 @@ public final class SyncCommand implements Callable<Integer> {
 
     @Option(
             names = "--dry-run",
-            description =
-                    "Check both sides, print what would fail and what to expect, and change nothing. Exit code 0 if nothing"
-                            + " stands in the way, else 1.",
+            description = "Check source and target without changing anything. Exits with 0 if the sync can start,"
+                    + " otherwise with 1.",
             order = 19)
     private boolean dryRun;
 
     @Option(
             names = "--until-caught-up",
-            description = "Stop as soon as the target has everything that the source has written.",
+            description = "Exit as soon as the target has caught up with the source.",
             order = 20)
     private boolean untilCaughtUp;
 
     @Option(
             names = "--cut-over",
-            description =
-                    "For a migration: once the target has caught up, compare the two, pause the writes of the source, and end"
-                            + " the copy. Exit code 0 if the application can now use the target, 3 if the two differ.",
+            description = "Complete a migration: once the target has caught up, compare it with the source, pause"
+                    + " writes on the source, and end the sync. Exits with 0 if the application can switch,"
+                    + " or 3 if the data differs.",
             order = 21)
     private boolean cutOver;
 
     @Option(
             names = "--compare-paused",
-            description =
-                    "With --cut-over: compare every key while writes are paused. Default: compare while writes go on, and"
-                            + " pause only for the keys that changed last.",
+            description = "With --cut-over, compare all keys while writes are paused. Default: compare while"
+                    + " writes continue, and pause only to recheck the most recently changed keys.",
             order = 22)
     private boolean comparePaused;
 
     @Option(
             names = "--writes-stopped",
-            description =
-                    "With --cut-over, for a source that cannot pause writes: you have stopped them. The cut-over fails if a"
-                            + " client writes all the same.",
+            description = "With --cut-over, confirm that you have stopped all writers, for a source that cannot"
+                    + " pause writes. The cut-over fails if a client still writes.",
             order = 23)
     private boolean writesStopped;
 
     @Option(
             names = "--hold",
             paramLabel = "TIME",
-            description = "How much longer the source accepts no writes after --cut-over, at least 10s. Default: 60s.",
+            description = "How long to keep writes on the source paused after --cut-over, at least 10s. Default: 60s.",
             order = 24)
     private Duration extraPause = Duration.ofMinutes(1);
 
     @Option(
             names = "--overwrite-cut-over",
             paramLabel = "TIME",
-            description =
-                    "Overwrite a target that the command cut-over has handed to the application. Without it, sync refuses,"
-                            + " and names the TIME.",
+            description = "Overwrite a target that was handed to the application by the cut-over at TIME. Without"
+                    + " this option, sync refuses to start and prints that time.",
             converter = CutOverTimeConverter.class,
             order = 25)
     private @Nullable Instant overwriteCutOver;
@@ -281,7 +272,7 @@ public final class SyncCommand implements Callable<Integer> {
 
     @Mixin
     private final CommonOptions common =
-            CommonOptions.withJson(30, "Print one JSON object per line, at each --interval.");
+            CommonOptions.withJson(30, "Print progress as JSON, one object per line at each --interval.");
 
     @Override
     public Integer call() throws Exception {
@@ -291,10 +282,10 @@ public final class SyncCommand implements Callable<Integer> {
         }
         common.rejectOptions(
                 List.of("--salvage", "--allow-eviction", "--ignore-target-memory", "--require-fit", "--kept-keys"),
-                "a deployment; it is for --from file:PATH");
+                "a live source; it requires --from file:PATH");
         if (existing == Existing.KEEP) {
-            throw common.usageError("--existing keep is for --from file:PATH and for restore: a copy that follows"
-                    + " its source must be the only writer of its keys. Choose fail or replace");
+            throw common.usageError("--existing keep works only with --from file:PATH and with restore, because a"
+                    + " continuous sync must be the only writer of its keys. Use fail or replace");
         }
         validateMemberOptions();
         SyncSettings settings = common.validate(() ->
@@ -305,6 +296,7 @@ public final class SyncCommand implements Callable<Integer> {
         if (dryRun) {
             return StopSignal.run(ExitCode.INTERRUPTED, () -> preflight(settings, output));
         }
+        common.warnIfPasswordIsVisible(output, "LOCKSTEP_SOURCE_AUTH or LOCKSTEP_TARGET_AUTH");
         SyncLog log = new SyncLog(output, serviceOptions.isLogEnabled());
         ExitCode whenStopped = untilCaughtUp || cutOver ? ExitCode.INTERRUPTED : ExitCode.OK;
         Runnable afterStop = () -> log.logResumePoint(spool == null ? Path.of("lockstep-spool") : spool);
@@ -314,20 +306,21 @@ public final class SyncCommand implements Callable<Integer> {
     private void validateMemberOptions() {
         if (common.isGiven("--member") && cutOver) {
             throw common.usageError(
-                    "--cut-over cannot go with --member, because one pause must cover all members. Leave them"
-                            + " running, and use '" + Output.commandName() + " cut-over --to TARGET'");
+                    "--cut-over cannot be used with --member, because one write pause must cover all sync"
+                            + " processes. Leave them running, and use '" + Output.commandName() + " cut-over --to TARGET'");
         }
         if (common.isGiven("--member") && existing == Existing.WIPE) {
             throw common.usageError(
-                    "--existing wipe cannot go with --member, because it would remove what the other members have"
-                            + " copied. Empty the target before you start the first member, and leave the option out");
+                    "--existing wipe cannot be used with --member, because it would delete what the other"
+                            + " sync processes have copied. Empty the target before starting the first process"
+                            + " instead");
         }
     }
 
     private int load(Output output) throws Exception {
-        common.rejectOptions(DEPLOYMENT_ONLY_OPTIONS, "files, which are loaded once; leave it out");
+        common.rejectOptions(DEPLOYMENT_ONLY_OPTIONS, "--from file:PATH, which loads files once");
         if (pinTarget) { // the systemd unit passes it whatever the source is
-            output.event(Level.WARN, "--pin-target has no effect on files, which are loaded once");
+            output.event(Level.WARN, "--pin-target is ignored with --from file:PATH");
             pinTarget = false;
         }
         Load load = common.validate(() -> Load.from(deployments.files().toArray(Path[]::new))
@@ -401,7 +394,7 @@ public final class SyncCommand implements Callable<Integer> {
                     service.stopComparing();
                 }
                 if (cutOverResult.isPresent() && serviceOptions.isLogEnabled()) {
-                    log.info("The cut-over is done, and the copy has ended. A restarted sync refuses this target");
+                    log.info("Cut-over complete; sync has ended. If restarted, it will refuse to overwrite this target");
                     return ExitCode.OK;
                 }
                 // With --cut-over, the copy has caught up, so cut over now. Otherwise report the ordered cut-over, if
@@ -469,8 +462,8 @@ public final class SyncCommand implements Callable<Integer> {
                     output.isJson() ? text -> {} : output::line);
         } catch (TopologyException e) { // not a failure to connect: the copy was already running
             throw new SyncException(
-                    "The two could not be compared: " + e.getMessage()
-                            + ". The source takes writes again, and the copy is unchanged; start the cut-over again",
+                    "Cannot compare source and target: " + e.getMessage()
+                            + ". The source accepts writes again, and the sync state is unchanged. Retry the cut-over",
                     e);
         }
         return report(
@@ -485,7 +478,7 @@ public final class SyncCommand implements Callable<Integer> {
 
     private ExitCode report(OrderedCutOver result, Output output) {
         CutOverFacts facts = CutOverFacts.of(deployments.to(), keys.hasPatterns(), result);
-        output.result(facts, stdout -> facts.print(stdout, "the same command continues it"));
+        output.result(facts, stdout -> facts.print(stdout, "you can rerun the command to resume"));
         return facts.exitCode();
     }
 

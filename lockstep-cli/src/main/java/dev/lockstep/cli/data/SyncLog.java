@@ -1,6 +1,7 @@
 package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.Plural;
 import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncException;
@@ -8,7 +9,6 @@ import dev.lockstep.sync.SyncListener;
 import dev.lockstep.sync.SyncProgress;
 import java.nio.file.Path;
 import java.util.HashMap;
-import java.util.Locale;
 import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -63,11 +63,8 @@ final class SyncLog implements SyncListener, CutOverListener {
     /** Called if the target already has keys, which the copy will replace. A count of 100,000 or more is only a lower bound. */
     @Override
     public void replaces(long targetKeyCount) {
-        printMessage(String.format(
-                Locale.ROOT,
-                "The target has %s%,d keys. Those that the source does not have will be removed.",
-                targetKeyCount < 100_000 ? "" : "at least ",
-                targetKeyCount));
+        printMessage("The target already has " + (targetKeyCount < 100_000 ? "" : "at least ")
+                + Plural.of(targetKeyCount, "key") + ". Keys that are not in the source will be deleted.");
     }
 
     @Override
@@ -106,7 +103,7 @@ final class SyncLog implements SyncListener, CutOverListener {
             } else if (before != null && hasRecovered(before, progress)) {
                 problemByShard.remove(progress.shard());
                 if (logEnabled) {
-                    LOG.info("{}: the problem is gone", progress.shard());
+                    LOG.info("{}: recovered", progress.shard());
                 }
             }
         }
@@ -126,37 +123,36 @@ final class SyncLog implements SyncListener, CutOverListener {
     void throwIfSourceIsEmpty() {
         if (waitsForEmptySource) {
             throw new SyncException(
-                    "The source holds no key, but the target does. Nothing was removed. Are --from and --to"
-                            + " exchanged? To have the target emptied, add --existing replace");
+                    "The source is empty, but the target is not. Nothing was deleted. Check whether --from"
+                            + " and --to are swapped. To empty the target, add --existing replace");
         }
     }
 
     /** Logs where the next start continues. */
     void logResumePoint(Path spool) {
         if (sync == null) {
-            info("Stopped before the copy began. The next start continues from what the target has recorded");
+            info("Stopped before the copy began. The next run resumes from the checkpoint in the target");
             return;
         }
         if (keyByKey) {
-            info("Stopped. The source is copied key by key, so the next start reads all its keys once more");
+            info("Stopped. The source is copied key by key, so the next run reads all keys again");
             return;
         }
         sync.progress().lanes().forEach(progress -> info(progress.shard() + ": " + describeResumePoint(progress)));
-        info("Stopped. To continue, start the same copy with the same spool, "
+        info("Stopped. To continue, rerun the command with the same spool directory: "
                 + spool.toAbsolutePath().normalize());
     }
 
     static String describeResumePoint(SyncProgress.Lane progress) {
         return switch (progress.phase()) {
-            case CONNECTING -> "was not copying; the next start continues from what the target has recorded";
+            case CONNECTING -> "not connected; the next run resumes from the checkpoint in the target";
             case FULL_COPY ->
-                String.format(
-                        Locale.ROOT,
-                        "the full copy stopped after %,d keys; the next start resumes it if the spool has the whole snapshot",
-                        progress.keys());
+                "the full copy stopped after " + Plural.of(progress.keys(), "key")
+                        + "; the next run resumes it if the spool directory has the complete snapshot";
             case CATCH_UP, LIVE ->
                 "the target has all writes up to replication offset " + progress.applied()
-                        + "; the next start continues there if the spool or the source's backlog has the later writes";
+                        + "; the next run resumes there if the spool directory or the source's replication"
+                                + " backlog still has the later writes";
         };
     }
 }

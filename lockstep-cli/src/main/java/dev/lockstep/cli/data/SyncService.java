@@ -73,7 +73,7 @@ final class SyncService implements AutoCloseable {
             SyncMeters.of(running).bindTo(registry);
             if (!member.isOnly()) {
                 Gauge.builder("lockstep.sync.members", member::count)
-                        .description("How many members the copy has; the label says which one this is")
+                        .description("Number of processes that share this sync; the member label identifies this process")
                         .tag("member", Integer.toString(member.index()))
                         .register(registry);
             }

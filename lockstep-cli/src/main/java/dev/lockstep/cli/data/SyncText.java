@@ -5,6 +5,7 @@ import static org.jline.utils.AttributedStyle.GREEN;
 import static org.jline.utils.AttributedStyle.YELLOW;
 
 import dev.lockstep.cli.data.SyncFacts.ShardFacts;
+import dev.lockstep.cli.shared.Plural;
 import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.cli.shared.Table;
 import java.util.ArrayList;
@@ -24,11 +25,11 @@ final class SyncText {
 
     static List<AttributedString> lines(SyncFacts facts) {
         List<AttributedString> lines = new ArrayList<>();
-        lines.add(new AttributedString("from " + facts.from() + "  to " + facts.to() + member(facts) + "  for "
+        lines.add(new AttributedString("Source: " + facts.from() + "  Target: " + facts.to() + member(facts) + "  Elapsed: "
                 + formatSeconds(facts.elapsedMillis() / MILLIS_PER_SECOND)));
         lines.add(AttributedString.EMPTY);
         // A title that starts with '>' aligns its column to the right.
-        Table table = new Table("SHARD", "PHASE", ">SNAPSHOT", ">KEYS", ">RATE", ">LEFT", ">LAG", ">FOR", "PROBLEM");
+        Table table = new Table("SHARD", "PHASE", ">SNAPSHOT", ">KEYS", ">RATE", ">ETA", ">LAG", ">LAG TIME", "PROBLEM");
         for (ShardFacts shard : facts.shards()) {
             table.row(
                     shard.shard(),
@@ -59,7 +60,7 @@ final class SyncText {
         // connecting: nothing.
         String details;
         if (isCopying(shard)) {
-            details = snapshot(shard) + ", " + String.format(Locale.ROOT, "%,d", shard.keys()) + " keys"
+            details = snapshot(shard) + ", " + Plural.of(shard.keys(), "key")
                     + (shard.keysPerSecond() == null
                             ? ""
                             : ", " + rate(shard) + String.format(Locale.ROOT, ", %,d keys/s", shard.keysPerSecond()))

@@ -32,26 +32,28 @@ import picocli.CommandLine.Parameters;
         name = "verify",
         modelTransformer = DeploymentPair.NotRequired.class,
         description = {
-            "Compares two deployments, and names every key that differs. Or checks a backup.",
-            "The two may be of different kinds, such as a single server and a Redis Cluster. It compares in both"
-                    + " directions: values, types, expiry, streams with their groups, and functions. It says in what a key"
-                    + " differs, but never shows a value. It only reads.",
-            "Applications may write to both sides meanwhile: a key that differs is checked again until the difference"
-                    + " stays.",
-            "With a FOLDER it reads every value and command of a backup, or of the files of servers, and needs no server."
+            "Compares two deployments key by key, or checks a backup.",
+            "Source and target can have different topologies, such as a single server and a Redis"
+                    + " Cluster. Compares values, types, TTLs, streams with their consumer groups, and"
+                    + " functions, in both directions. The comparison is read-only, and reports how keys"
+                    + " differ without printing their values.",
+            "Applications can keep writing to both sides: a key is reported only if it still"
+                    + " differs after being rechecked.",
+            "With DIR, reads every value and command in a backup or in a server's data files. No server is needed."
         },
         footer = {
             "",
-            "If a URI has no password, that of LOCKSTEP_SOURCE_AUTH or LOCKSTEP_TARGET_AUTH is used, or else that of"
-                    + " REDISCLI_AUTH. For sentinels these are LOCKSTEP_SOURCE_SENTINEL_AUTH,"
-                    + " LOCKSTEP_TARGET_SENTINEL_AUTH and REDIS_SENTINEL_PASSWORD. To compare a replica, give its own address as redis://.",
+            "If a URI has no password, LOCKSTEP_SOURCE_AUTH or LOCKSTEP_TARGET_AUTH is used, then"
+                    + " REDISCLI_AUTH. For sentinels, LOCKSTEP_SOURCE_SENTINEL_AUTH or"
+                    + " LOCKSTEP_TARGET_SENTINEL_AUTH is used, then REDIS_SENTINEL_PASSWORD. To compare a"
+                    + " replica, use its own address with redis://.",
             "",
-            "For the forms of a URI see: ${ROOT-COMMAND-NAME} status --help",
+            "For the URI syntax, see: ${ROOT-COMMAND-NAME} status --help",
             "",
-            "Exit codes, besides those in ${ROOT-COMMAND-NAME} --help:",
-            "  0    equal, or the FOLDER is sound",
+            "Exit codes (see also ${ROOT-COMMAND-NAME} --help):",
+            "  0    equal, or DIR is intact",
             "  1    a key kept changing, or --fail-on-empty found no key to compare",
-            "  3    different, or the FOLDER has damage, a gap or no moment",
+            "  3    different, or DIR is corrupt, has a gap or has no restore point",
             "",
             "Examples:",
             "  ${ROOT-COMMAND-NAME} verify /var/backups/redis",
@@ -74,23 +76,22 @@ public final class VerifyCommand implements Callable<Integer> {
             "--fail-on-empty",
             "--lose");
 
-    @Parameters(paramLabel = "FOLDER", arity = "0..1", description = "A backup, or the files of servers, to check.")
+    @Parameters(paramLabel = "DIR", arity = "0..1", description = "A backup or server data directory to check.")
     private @Nullable Path folder;
 
     @Option(
             names = "--deep",
-            description =
-                    "With a FOLDER: also restore it into the empty deployment --to, and count the keys that differ from the running"
-                            + " deployment --from. The restored data stays in --to.",
+            description = "Also restore DIR into the empty deployment --to, and count the keys that differ from"
+                    + " the live deployment --from. The restored data is left in --to.",
             order = 2)
     private boolean deep;
 
     @Option(
             names = "--max-age",
             paramLabel = "TIME",
-            description =
-                    "With the FOLDER of a backup, for monitoring: exit with 3 if its latest moment cannot be restored or is older than this,"
-                            + " or if its source no longer gets the application's writes. Otherwise exit with 0, even if there are earlier gaps.",
+            description = "For monitoring a backup: exit with 3 if its latest restore point is unusable or older"
+                    + " than this, or if its source no longer receives the application's writes. Otherwise"
+                    + " exit with 0, even if there are earlier gaps.",
             order = 2)
     private @Nullable Duration maxAge;
 
@@ -103,37 +104,36 @@ public final class VerifyCommand implements Callable<Integer> {
     @Option(
             names = "--member",
             paramLabel = "I/N",
-            description = "Compare only share I of N, from 0/N on. The N runs together compare each key once.",
+            description = "Compare only part I (0 to N-1) of N parts of the keys. Together, the N runs compare"
+                    + " each key once.",
             order = 6)
     private Member member = Member.ONLY;
 
     @Option(
             names = "--rate",
             paramLabel = "N",
-            description = "Number of keys to read per second at most. Default: no limit.",
+            description = "Maximum keys read per second. Default: no limit.",
             order = 6)
     private @Nullable Long rate;
 
     @Option(
             names = "--patience",
             paramLabel = "TIME",
-            description =
-                    "How long a key may take until both sides agree on it. Give 5 times as long as the target may lag."
-                            + " Default: 10s.",
+            description = "How long to wait for a differing key to become equal. Use 5 times the target's maximum"
+                    + " lag. Default: 10s.",
             order = 7)
     private @Nullable Duration settleTimeout;
 
     @Option(
             names = "--name",
             paramLabel = "N",
-            description = "Maximum number of keys to list. All are counted. Default: 100.",
+            description = "Maximum number of differing keys to list. All are counted. Default: 100.",
             order = 8)
     private @Nullable Integer maxListedKeys;
 
     @Option(
             names = "--fail-on-empty",
-            description =
-                    "End with exit code 1 if there was no key to compare, for example because of a wrong pattern.",
+            description = "Exit with 1 if there are no keys to compare, for example because of a wrong pattern.",
             order = 9)
     private boolean failOnEmpty;
 
@@ -141,8 +141,8 @@ public final class VerifyCommand implements Callable<Integer> {
             names = "--lose",
             paramLabel = "WHAT",
             split = ",",
-            description =
-                    "The value of --lose that sync was given. With field-expiry, the expiry times of hash fields are not compared.",
+            description = "The --lose value used for sync. With field-expiry, the TTLs of hash fields are not"
+                    + " compared.",
             order = 10)
     private String[] droppedFeatures = {};
 
@@ -159,7 +159,7 @@ public final class VerifyCommand implements Callable<Integer> {
         }
         // Reject a URI given as the folder. The message does not quote it, since it may contain a password.
         if (files.toString().matches("(?is)(redis|valkey)[a-z-]*:/.*")) {
-            throw common.usageError("Expected a folder. Give URIs with --from and --to");
+            throw common.usageError("Expected a directory, but got a URI. To compare deployments, use --from and --to");
         }
         return StopSignal.run(ExitCode.INTERRUPTED, () -> verifyFolder(files, output));
     }
@@ -169,7 +169,7 @@ public final class VerifyCommand implements Callable<Integer> {
         if (deep) {
             return restoreAndCompare(files, progress, output);
         }
-        common.rejectOptions(COMPARISON_OPTIONS, "a FOLDER without --deep");
+        common.rejectOptions(COMPARISON_OPTIONS, "a directory unless --deep is set");
         return reportFolder(files, readFolder(files, progress), /* compared= */ null, progress, output);
     }
 
@@ -226,9 +226,9 @@ public final class VerifyCommand implements Callable<Integer> {
 
     private Verify configureVerify() {
         if (folder == null) {
-            common.rejectOptions(List.of("--deep", "--max-age"), "two deployments; name a FOLDER too");
+            common.rejectOptions(List.of("--deep", "--max-age"), "--from and --to alone; it requires a directory");
         } else {
-            common.rejectOptions(List.of("--fail-on-empty", "--member"), "a FOLDER");
+            common.rejectOptions(List.of("--fail-on-empty", "--member"), "a directory");
         }
         for (String option : List.of("--from", "--to")) {
             if (!common.isGiven(option)) {

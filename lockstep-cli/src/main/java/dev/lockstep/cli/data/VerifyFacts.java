@@ -1,6 +1,7 @@
 package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.Plural;
 import dev.lockstep.cli.shared.Table;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.verify.Difference;
@@ -72,21 +73,22 @@ record VerifyFacts(
     void print(Output output) {
         output.line(String.format(
                 Locale.ROOT,
-                "%s%s: %,d keys compared, %,d differ%s",
+                "%s%s: %s compared, %,d different%s",
                 verdict,
-                member == null ? "" : " in the share of member " + member,
-                keys,
+                member == null ? "" : " for member " + member,
+                Plural.of(keys, "key"),
                 differing,
-                unsettled == 0 ? "" : String.format(Locale.ROOT, ", %,d would not settle", unsettled)));
+                unsettled == 0 ? "" : String.format(Locale.ROOT, ", %,d inconclusive", unsettled)));
         if (member != null) {
-            output.line("Only this share was compared. The two sides are equal if every member finds its share equal.");
+            output.line("Only this member's keys were compared. Source and target are equal if all members"
+                    + " report EQUAL.");
         }
         if (noKeyChosen) {
-            output.line("No key of either side" + (member == null ? "" : " in this share")
-                    + " matches these patterns. Are they right?");
+            output.line("No key in the source or target" + (member == null ? "" : " (for this member)")
+                    + " matches the patterns. Check --include and --exclude.");
         }
-        print(output, "differ", "WHAT DIFFERS", differences, differing);
-        print(output, "would not settle", "WHAT IS KNOWN", unsettledKeys, unsettled);
+        print(output, "DIFFERENCE", differences, differing);
+        print(output, "WHY INCONCLUSIVE", unsettledKeys, unsettled);
         if (!functions.isEmpty()) {
             output.line("");
             functions.forEach(text -> output.line("  functions: " + text));
@@ -97,14 +99,14 @@ record VerifyFacts(
         }
     }
 
-    private static void print(Output output, String verb, String title, List<Difference> listed, long total) {
+    private static void print(Output output, String title, List<Difference> listed, long total) {
         if (listed.isEmpty()) {
             return;
         }
         Table table = new Table("KEY", ">DATABASE", title);
         for (Difference difference : listed) {
             table.row(
-                    difference.key().isEmpty() ? "(the empty name)" : difference.key(),
+                    difference.key().isEmpty() ? "(empty key name)" : difference.key(),
                     difference.database() == 0 ? "" : String.valueOf(difference.database()),
                     difference.findings().stream().map(Difference.Finding::text).collect(Collectors.joining("; ")));
         }
@@ -112,7 +114,7 @@ record VerifyFacts(
         output.lines(table.indented(2));
         if (total > listed.size()) {
             output.line(String.format(
-                    Locale.ROOT, "  %,d more %s; --name says how many to name", total - listed.size(), verb));
+                    Locale.ROOT, "  ... and %,d more; raise --name to list more keys", total - listed.size()));
         }
     }
 }

@@ -44,18 +44,18 @@ final class VerifyProgressLine implements VerifyListener, AutoCloseable {
         String databasePrefix = progress.database() == 0 ? "" : "database " + progress.database() + ": ";
         String activity = switch (progress.phase()) {
             case COMPARE -> "compared " + keys(progress, inPhase);
-            case EXTRA -> "looked for extra keys among " + keys(progress, inPhase);
-            case SETTLE -> "waiting for what differs to settle";
+            case EXTRA -> "checking for extra keys: " + keys(progress, inPhase);
+            case SETTLE -> "rechecking differing keys";
         };
         return String.format(
                 Locale.ROOT,
-                "%d s  %s%s, %,d differ%s%s",
+                "%d s  %s%s, %,d different%s%s",
                 progress.elapsed().toSeconds(),
                 databasePrefix,
                 activity,
                 progress.differing(),
-                progress.unsettled() == 0 ? "" : String.format(Locale.ROOT, ", %,d unsettled", progress.unsettled()),
-                progress.open() == 0 ? "" : String.format(Locale.ROOT, ", %,d to look at again", progress.open()));
+                progress.unsettled() == 0 ? "" : String.format(Locale.ROOT, ", %,d inconclusive", progress.unsettled()),
+                progress.open() == 0 ? "" : String.format(Locale.ROOT, ", %,d to recheck", progress.open()));
     }
 
     private static String keys(VerifyProgress progress, Duration inPhase) {

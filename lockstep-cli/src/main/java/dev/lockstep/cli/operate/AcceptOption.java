@@ -37,9 +37,8 @@ final class AcceptOption {
     @Option(
             names = "--accept",
             paramLabel = "[NAME=]CODE",
-            description =
-                    "A finding that you live with: it is shown as accepted, and counts for nothing. 'at SERVER' and 'until DATE' may"
-                            + " follow the code. May be repeated.",
+            description = "Acknowledge a known finding, so that it is listed as accepted and otherwise ignored."
+                    + " The code can be followed by 'at SERVER' and 'until DATE'. Can be repeated.",
             order = 20)
     private List<String> texts = new ArrayList<>();
 
@@ -59,7 +58,7 @@ final class AcceptOption {
         Matcher parts = SYNTAX.matcher(text.strip());
         if (!parts.matches()) { // the text may be a URI with its password
             throw new IllegalArgumentException(
-                    "--accept has another form than [NAME=]CODE [at SERVER] [until DATE], " + EXAMPLE);
+                    "Invalid value for --accept: expected [NAME=]CODE [at SERVER] [until DATE], " + EXAMPLE);
         }
         String code = requireKnownCode(parts.group(2).toLowerCase(Locale.ROOT).replace('_', '-'));
         try {
@@ -67,7 +66,7 @@ final class AcceptOption {
                 Instant end = now.plus(new DurationConverter().convert(parts.group(5)))
                         .truncatedTo(ChronoUnit.SECONDS);
                 throw new IllegalArgumentException("--accept " + code
-                        + " has 'for', which would begin anew at each start. Write 'until " + end + "'");
+                        + ": 'for' is not supported, because the period would restart with every run. Use 'until " + end + "'");
             }
             return new Acceptance(
                     parts.group(1),
@@ -77,7 +76,8 @@ final class AcceptOption {
         } catch (TypeConversionException | DateTimeException e) {
             throw new IllegalArgumentException(
                     "--accept " + code
-                            + " has no valid end. Expected one such as 'until 2027-01-15' or 'until 2027-01-15T18:00Z'",
+                            + " has an invalid end date. Expected a value such as 'until 2027-01-15' or 'until"
+                                    + " 2027-01-15T18:00Z'",
                     e);
         }
     }
@@ -95,9 +95,9 @@ final class AcceptOption {
                 .toList();
         if (!known.contains(code)) {
             List<String> suggestions = Spelling.nearest(code, known);
-            throw new IllegalArgumentException("--accept has the unknown code " + code + ". "
+            throw new IllegalArgumentException("Unknown finding code '" + code + "' for --accept. "
                     + (suggestions.isEmpty()
-                            ? "Expected the code of a finding, " + EXAMPLE
+                            ? "Expected a code that doctor or watch reports, " + EXAMPLE
                             : "Did you mean " + String.join(" or ", suggestions) + "?"));
         }
         return code;

@@ -13,38 +13,38 @@ final class AlarmOptions {
     @Option(
             names = "--alarm",
             paramLabel = "FORM=URL",
-            description = "A service that gets alarms: slack, dingtalk, feishu, wecom, pagerduty, alertmanager or json."
-                    + " In place of the URL, file:PATH or env:NAME keeps it secret. Add ,secret=file:PATH for a signing"
-                    + " secret or an integration key, and ,header=file:PATH for a header. May be repeated.",
+            description = "Send alarms to a service. FORM is slack, dingtalk, feishu, wecom, pagerduty, alertmanager or"
+                    + " json. To keep the URL secret, use file:PATH or env:NAME instead. Append"
+                    + " ,secret=file:PATH for a signing secret or integration key, and ,header=file:PATH for"
+                    + " an HTTP header. Can be repeated.",
             order = 9)
     private List<String> services = new ArrayList<>();
 
     @Option(
             names = "--alarm-command",
-            paramLabel = "LINE",
-            description =
-                    "A line for sh that runs when a finding appears, when it is gone, and after a failover. It gets"
-                            + " the facts as JSON on stdin, and one line in LOCKSTEP_ALARM_SUMMARY.",
+            paramLabel = "COMMAND",
+            description = "Run this shell command when a problem appears or is resolved, and after a failover. It"
+                    + " receives the alarm as JSON on stdin, and a summary in LOCKSTEP_ALARM_SUMMARY.",
             order = 10)
     private @Nullable String command;
 
     @Option(
             names = "--alarm-url",
             paramLabel = "URL",
-            description = "An address that gets the same JSON by POST.",
+            description = "POST each alarm as JSON to this URL.",
             order = 11)
     private @Nullable String url;
 
     @Option(
             names = "--alarm-on",
             paramLabel = "LEVEL",
-            description = "The least severity that raises an alarm: note, warn or error. Default: warn.",
+            description = "Minimum severity that raises an alarm: note, warn or error. Default: warn.",
             order = 12)
     private Severity minSeverity = Severity.WARN;
 
     @Option(
             names = "--test-alarm",
-            description = "Sends a test alarm to each receiver, says what happened, and ends. It watches nothing.",
+            description = "Send a test alarm to each receiver, print the results, and exit.",
             order = 13)
     private boolean test;
 
@@ -55,7 +55,7 @@ final class AlarmOptions {
     WatchSettings addTo(WatchSettings settings) {
         if (test && services.isEmpty() && command == null && url == null) {
             throw new IllegalArgumentException(
-                    "--test-alarm has no receiver. Name one, such as --alarm slack=file:PATH");
+                    "--test-alarm requires a receiver, such as --alarm slack=file:PATH");
         }
         if (command != null) {
             settings.alarmCommand(command);

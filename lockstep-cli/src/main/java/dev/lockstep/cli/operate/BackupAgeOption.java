@@ -18,7 +18,7 @@ final class BackupAgeOption {
     @Option(
             names = "--backup-age",
             paramLabel = "TIME",
-            description = "How old the last sound moment of a --backup may be. Default: 10m.",
+            description = "Maximum age of the most recent restore point of each backup. Default: 10m.",
             order = 6)
     private Duration maxAge = Duration.ofMinutes(10);
 

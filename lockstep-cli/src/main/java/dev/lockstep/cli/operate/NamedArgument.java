@@ -1,6 +1,5 @@
 package dev.lockstep.cli.operate;
 
-import java.net.URI;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -14,8 +13,22 @@ record NamedArgument(@Nullable String name, String value) {
     /** A name has no '/', so users write a folder with '=' in its path as ./a=b. */
     private static final Pattern FOLDER = Pattern.compile("(?s)([^=/]*)=(.+)");
 
+    /** HOST:PORT with an optional name. */
+    private static final Pattern ADDRESS = Pattern.compile("(?:([^=/?]*)=)?([^=/?@]+:\\d+)");
+
+    /** A deployment. */
     static NamedArgument uri(String text) {
-        return of(text, URI);
+        return withDefaultScheme(text, "redis://");
+    }
+
+    /** An HTTP server. */
+    static NamedArgument url(String text) {
+        return withDefaultScheme(text, "http://");
+    }
+
+    private static NamedArgument withDefaultScheme(String text, String scheme) {
+        Matcher address = ADDRESS.matcher(text.strip());
+        return address.matches() ? new NamedArgument(address.group(1), scheme + address.group(2)) : of(text, URI);
     }
 
     static NamedArgument folder(String text) {

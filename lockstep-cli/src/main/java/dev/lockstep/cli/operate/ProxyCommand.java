@@ -2,7 +2,6 @@ package dev.lockstep.cli.operate;
 
 import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.ConfigOption;
-import dev.lockstep.cli.shared.DeploymentConverter;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
@@ -36,12 +35,14 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "proxy",
         description = {
-            "Leads each connection to the primary of a Sentinel group or of plain replication, until you press Ctrl-C.",
-            "Bytes pass unchanged, so each client logs in by itself. In a failover, new connections wait."
+            "Forwards client connections to the current primary.",
+            "Works with Sentinel or plain replication, and runs until Ctrl-C. Traffic passes"
+                    + " through unchanged, so clients authenticate with their own credentials. During a"
+                    + " failover, new connections wait for the new primary."
         },
         footer = {
             "",
-            "For the forms of a URI see: ${ROOT-COMMAND-NAME} status --help",
+            "For the URI syntax, see: ${ROOT-COMMAND-NAME} status --help",
             "",
             "Examples:",
             "  ${ROOT-COMMAND-NAME} proxy 'redis-sentinel://127.0.0.1:26379#mymaster' --port 6400"
@@ -50,28 +51,27 @@ public final class ProxyCommand implements Callable<Integer> {
 
     @Parameters(
             paramLabel = "URI",
-            converter = DeploymentConverter.WithBareAddress.class,
-            description =
-                    "The deployment, best in quotes, or a server's HOST:PORT. Its login serves only the proxy's own probes.")
+            description = "The deployment, as a URI or HOST:PORT. Its credentials are used only for the proxy's"
+                    + " health checks.")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Deployment deployment;
 
-    @Option(names = "--port", paramLabel = "PORT", description = "The port for clients. Default: 6379.", order = 1)
+    @Option(names = "--port", paramLabel = "PORT", description = "Port to accept clients on. Default: 6379.", order = 1)
     private int port = 6379;
 
     @Option(
             names = "--bind",
             paramLabel = "HOST",
-            description = "The address for clients, such as 0.0.0.0. Default: 127.0.0.1.",
+            description = "Address to accept clients on, such as 0.0.0.0. Default: 127.0.0.1.",
             order = 2)
     private String bind = "127.0.0.1";
 
-    @Option(names = "--ipv4-only", description = "With --bind 0.0.0.0, do not accept IPv6 too.", order = 3)
+    @Option(names = "--ipv4-only", description = "With --bind 0.0.0.0, reject IPv6 connections.", order = 3)
     private boolean ipv4Only;
 
     @Option(
             names = "--allow-no-password",
-            description = "Let other machines reach a primary that asks for no password.",
+            description = "Allow remote clients even if the primary requires no password.",
             order = 4)
     private boolean allowNoPassword;
 
@@ -85,54 +85,54 @@ public final class ProxyCommand implements Callable<Integer> {
     @Option(
             names = "--max-waiting",
             paramLabel = "N",
-            description = "How many connections may wait for a primary. Default: 10000.",
+            description = "Maximum number of connections waiting for a primary. Default: 10000.",
             order = 11)
     private @Nullable Integer maxWaiting;
 
     @Option(
             names = "--drain",
             paramLabel = "TIME",
-            description = "How long clients are still served after Ctrl-C or SIGTERM. Default: 10s.",
+            description = "How long to keep serving open connections after Ctrl-C or SIGTERM. Default: 10s.",
             order = 12)
     private Duration drain = Duration.ofSeconds(10);
 
     @Option(
             names = "--tls-cert",
             paramLabel = "FILE",
-            description = "Accept only TLS from clients, with this PEM certificate.",
+            description = "Require TLS from clients, using this PEM certificate.",
             order = 20)
     private @Nullable Path tlsCert;
 
     @Option(
             names = "--tls-key",
             paramLabel = "FILE",
-            description = "The unencrypted PEM key of that certificate.",
+            description = "Unencrypted PEM private key for --tls-cert.",
             order = 21)
     private @Nullable Path tlsKey;
 
     @Option(
             names = "--tls-ca",
             paramLabel = "FILE",
-            description = "Accept only clients with a certificate from these authorities.",
+            description = "Require client certificates signed by a CA in this file.",
             order = 22)
     private @Nullable Path tlsCa;
 
     @Option(
             names = "--lend-certificate",
-            description = "Present the URI's client certificate to the servers for every client.",
+            description = "Present the URI's client certificate to the servers on behalf of every client.",
             order = 23)
     private boolean lendCertificate;
 
     @Option(
             names = "--log",
-            description = "Print the start and the stop into the log on stderr, instead of on stdout.",
+            description = "Log startup and shutdown messages to stderr instead of printing them to stdout.",
             order = 32)
     private boolean log;
 
     @Option(
             names = "--listen",
             paramLabel = "ADDRESS",
-            description = "Serve /metrics, /healthz and /readyz. Give a port such as 9642 for 127.0.0.1, or HOST:PORT.",
+            description = "Serve /metrics, /healthz and /readyz on HOST:PORT, or on a port of 127.0.0.1 such as 9642.",
             order = 40)
     private @Nullable String listen;
 
@@ -152,6 +152,7 @@ public final class ProxyCommand implements Callable<Integer> {
         ProxySettings settings = common.validate(this::settings);
         String httpAddress = listen;
         Access access = httpAddress == null ? null : common.validate(() -> token.httpAccess(httpAddress));
+        common.warnIfPasswordIsVisible(output, "REDISCLI_AUTH");
         Consumer<String> print = log ? text -> output.event(Level.INFO, text) : output::line;
         return StopSignal.run(ExitCode.OK, () -> {
             try (Proxy proxy = Proxy.start(settings);
@@ -195,7 +196,7 @@ public final class ProxyCommand implements Callable<Integer> {
         if (tlsCert != null && tlsKey != null) {
             settings.tls(tlsCert, tlsKey, tlsCa);
         } else if (tlsCert != null || tlsKey != null || tlsCa != null) {
-            throw common.usageError("TLS for clients needs both --tls-cert and --tls-key");
+            throw common.usageError("TLS for clients requires both --tls-cert and --tls-key");
         }
         return settings;
     }
@@ -205,7 +206,7 @@ public final class ProxyCommand implements Callable<Integer> {
             gauge(
                     registry,
                     "risk",
-                    "1 if the proxy may fail at the next failover, for this cause",
+                    "1 if the condition in the cause label may break the next failover",
                     risks.contains(risk) ? 1 : 0,
                     "cause",
                     risk.name().toLowerCase(Locale.ROOT));
@@ -215,15 +216,15 @@ public final class ProxyCommand implements Callable<Integer> {
                 "primary.available",
                 "1 if new connections reach a primary, 0 if they wait",
                 status.primary() == null ? 0 : 1);
-        gauge(registry, "connections", "Open connections of clients", status.connections());
-        gauge(registry, "waiting.connections", "Connections that wait for a primary", status.waiting());
-        gauge(registry, "waiting.bytes", "What these connections have sent", status.waitingBytes());
-        counter(registry, "accepted.connections", "Connections of clients", status.accepted());
+        gauge(registry, "connections", "Open client connections", status.connections());
+        gauge(registry, "waiting.connections", "Connections waiting for a primary", status.waiting());
+        gauge(registry, "waiting.bytes", "Bytes buffered for connections waiting for a primary", status.waitingBytes());
+        counter(registry, "accepted.connections", "Accepted client connections", status.accepted());
         counter(registry, "refused.connections", "Connections that never reached a primary", status.refused());
         counter(
                 registry,
                 "primary.changes",
-                "How often another process has become the primary",
+                "Number of primary changes",
                 status.primaryChanges());
     }
 

@@ -23,20 +23,20 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "switchover",
         description = {
-            "Makes a replica the primary without losing an acknowledged write.",
-            "Use it before maintenance, for example. If it cannot be sure that no write gets lost, it refuses and says"
-                    + " why. If it fails halfway, or you stop it with Ctrl-C, it restores what it has changed."
+            "Promotes a replica to primary without losing an acknowledged write.",
+            "Use it before maintenance, for example. The switchover is refused if any write could"
+                    + " be lost. If it fails or is interrupted with Ctrl-C, its changes are rolled back."
         },
         footer = {
             "",
-            "It works with a Sentinel group and with a Redis Cluster. If a cluster has several shards, --to is needed: it"
-                    + " also says which shard you mean.",
+            "Works with Sentinel and Redis Cluster. In a cluster with several shards, --to is"
+                    + " required and also selects the shard.",
             "",
-            "Writes wait for less than a second. Clients that still use the old primary after that get the error"
-                    + " READONLY or MOVED. With --to, a Sentinel group can take up to 10 s longer, because the sentinels"
-                    + " must first see the priority of that replica.",
+            "Writes are paused for less than a second. Afterwards, clients that still use the old"
+                    + " primary get a READONLY or MOVED error. With Sentinel, --to can add up to 10 s,"
+                    + " because the sentinels must first pick up the replica's new priority.",
             "",
-            "For the forms of a URI see: ${ROOT-COMMAND-NAME} status --help",
+            "For the URI syntax, see: ${ROOT-COMMAND-NAME} status --help",
             "",
             "Examples:",
             "  ${ROOT-COMMAND-NAME} switchover 'redis-sentinel://127.0.0.1:26379#mymaster'",
@@ -44,21 +44,21 @@ import picocli.CommandLine.Parameters;
         })
 public final class SwitchoverCommand implements Callable<Integer> {
 
-    @Parameters(paramLabel = "URI", description = "The deployment, best in quotes.")
+    @Parameters(paramLabel = "URI", description = "The deployment, as a URI or HOST:PORT.")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Deployment deployment;
 
     @Option(
             names = "--to",
             paramLabel = "HOST:PORT",
-            description = "The replica that becomes the primary. Default: the sentinels choose.",
+            description = "The replica to promote. Default: chosen by the sentinels.",
             order = 1)
     private @Nullable NodeAddress to;
 
     @Option(
             names = "--accept-differences",
-            description = "Go on even if applications could not log in or write at the new primary, or if it aborts"
-                    + " an atomic slot migration.",
+            description = "Proceed even if applications could not authenticate or write on the new primary, or if"
+                    + " the switchover aborts an atomic slot migration.",
             order = 2)
     private boolean acceptDifferences;
 
@@ -91,21 +91,21 @@ public final class SwitchoverCommand implements Callable<Integer> {
      * Refuses a single redis:// address, whose clients this command cannot redirect, and a deployment that hides its replication offsets.
      */
     private void rejectUnsupportedEndpoint(TopologyWatcher watcher) {
-        String advice = "If a managed service or a proxy is behind it, start the failover there";
+        String advice = "For a managed service or a proxy, start the failover there";
         if (deployment.mode() == Deployment.Mode.STANDALONE) {
             throw refusal(
                     watcher.deployment().mode() == Deployment.Mode.CLUSTER
-                            ? "redis:// names one address, and that leads to a Redis Cluster. " + advice
-                                    + ". If you run the cluster yourself, give redis-cluster://host:port"
-                            : "redis:// names one address, and nothing would lead its clients to another primary. "
+                            ? "the redis:// address belongs to a Redis Cluster. " + advice
+                                    + ". If you run the cluster yourself, use redis-cluster://host:port"
+                            : "redis:// is a single address, so its clients could not be redirected to a new primary. "
                                     + advice
-                                    + ". If sentinels watch the server, give them (redis-sentinel://host:26379#name)");
+                                    + ". If the server is monitored by Sentinel, use redis-sentinel://host:26379#name");
         }
         // unkeptPromises() maps each unsupported guarantee to its reason. Durable writes need replication offsets, as
         // a switchover does.
         String noOffsetsReason = watcher.current().unkeptPromises().get(Promise.DURABLE_WRITES);
         if (noOffsetsReason != null) {
-            throw refusal(noOffsetsReason + ", so nothing proves that a replica has every write. " + advice);
+            throw refusal(noOffsetsReason + ", so Lockstep cannot verify that a replica has all writes. " + advice);
         }
     }
 

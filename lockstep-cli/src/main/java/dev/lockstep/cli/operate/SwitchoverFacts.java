@@ -42,17 +42,17 @@ record SwitchoverFacts(
     }
 
     void print(Output output) {
-        output.line(shard + ": the primary is " + to + ", before: " + from);
+        output.line("Switched " + shard + " from " + from + " to " + to);
         output.line("");
-        output.line("  writes were paused for  " + writeGapMillis + " ms");
-        output.line("  acknowledged and lost   0 writes: when " + to + " took over, it had applied all that");
-        output.line("                          " + from + " had acknowledged before the pause");
+        output.line("  new primary     " + to);
+        output.line("  write pause     " + writeGapMillis + " ms");
+        output.line("  writes lost     0 (the new primary had applied all acknowledged writes)");
         output.line(String.format(
                 Locale.ROOT,
-                "  history                 %.8s up to offset %,d, then %.8s",
+                "  replication ID  %.8s up to offset %,d, now %.8s",
                 formerHistory,
                 cutOffsetBytes,
                 history));
-        remarks.forEach(remark -> output.line("  note                    " + remark));
+        remarks.forEach(remark -> output.line("  note            " + remark));
     }
 }

@@ -25,8 +25,8 @@ final class Systemd {
         }
         String count = System.getenv("LISTEN_FDS");
         if (!"1".equals(count)) {
-            throw new IllegalArgumentException("systemd has passed " + count + " sockets; expected one."
-                    + " In the socket unit's drop-in, put an empty ListenStream= before your own");
+            throw new IllegalArgumentException("Expected 1 socket from systemd, but got " + count
+                    + ". In the socket unit's drop-in, add an empty ListenStream= line before your own");
         }
         return OptionalInt.of(FIRST_DESCRIPTOR);
     }
@@ -51,7 +51,7 @@ final class Systemd {
         } catch (IOException e) {
             LoggerFactory.getLogger(Systemd.class)
                     .warn(
-                            "Cannot tell systemd that the service is ready: {}. Set Type=exec in a drop-in",
+                            "Cannot notify systemd that the service is ready: {}. Set Type=exec in a drop-in",
                             e.getMessage());
         }
     }

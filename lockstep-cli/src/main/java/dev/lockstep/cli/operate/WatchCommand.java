@@ -30,13 +30,13 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "watch",
         description = {
-            "Follows deployments, running copies and backups until you press Ctrl-C, and serves a page, /metrics for Prometheus,"
-                    + " /healthz and JSON.",
-            "It changes no server."
+            "Monitors deployments, sync processes and backups, and sends alarms.",
+            "Serves a dashboard, /metrics for Prometheus, /healthz and a JSON API until Ctrl-C. It"
+                    + " never modifies a server."
         },
         footer = {
             "",
-            "For the forms of a URI see: ${ROOT-COMMAND-NAME} status --help",
+            "For the URI syntax, see: ${ROOT-COMMAND-NAME} status --help",
             "",
             "Examples:",
             "  ${ROOT-COMMAND-NAME} watch 'redis-sentinel://127.0.0.1:26379#mymaster'",
@@ -44,28 +44,28 @@ import picocli.CommandLine.Parameters;
         })
 public final class WatchCommand implements Callable<Integer> {
 
-    @Parameters(paramLabel = "[NAME=]URI", description = "The deployments, best in quotes.")
+    @Parameters(paramLabel = "[NAME=]URI", description = "The deployments, each as a URI or HOST:PORT.")
     private List<String> deployments = new ArrayList<>();
 
     @Option(
             names = "--copy",
             paramLabel = "[NAME=]URL",
-            description = "The address of a running sync --listen, such as http://127.0.0.1:9641. May be repeated."
-                    + " Give the members of a copy the same NAME.",
+            description = "Monitor the sync process with this --listen address, such as http://127.0.0.1:9641."
+                    + " Use the same NAME for all processes of one sync (see sync --member). Can be repeated.",
             order = 1)
     private List<String> copies = new ArrayList<>();
 
     @Option(
             names = "--copy-lag",
             paramLabel = "TIME",
-            description = "From which lag on a copy counts as behind. Default: 10s.",
+            description = "Lag at which a sync is reported as lagging. Default: 10s.",
             order = 2)
     private @Nullable Duration copyLag;
 
     @Option(
             names = "--replica-lag",
             paramLabel = "TIME",
-            description = "From which lag on a replica counts as lagging. Default: 10s.",
+            description = "Replication lag at which a replica is reported as lagging. Default: 10s.",
             order = 3)
     private @Nullable Duration replicaLag;
 
@@ -74,8 +74,8 @@ public final class WatchCommand implements Callable<Integer> {
 
     @Option(
             names = "--backup",
-            paramLabel = "[NAME=]FOLDER",
-            description = "The folder of a backup. May be repeated.",
+            paramLabel = "[NAME=]DIR",
+            description = "Monitor the backup in this directory. Can be repeated.",
             order = 5)
     private List<String> backups = new ArrayList<>();
 
@@ -84,8 +84,8 @@ public final class WatchCommand implements Callable<Integer> {
 
     @Option(
             names = "--history",
-            paramLabel = "FOLDER",
-            description = "Folder for the history of the last seven days. Default: lockstep-history.",
+            paramLabel = "DIR",
+            description = "Directory for the last seven days of history. Default: lockstep-history.",
             order = 7)
     private Path history = Path.of("lockstep-history");
 
@@ -95,7 +95,7 @@ public final class WatchCommand implements Callable<Integer> {
     @Option(
             names = "--listen",
             paramLabel = "ADDRESS",
-            description = "A port on 127.0.0.1, or HOST:PORT. Default: 9640.",
+            description = "Serve HTTP on HOST:PORT, or on a port of 127.0.0.1. Default: 9640.",
             order = 40)
     private String listen = "9640";
 
@@ -119,6 +119,7 @@ public final class WatchCommand implements Callable<Integer> {
             return (Watch.testAlarm(settings, output::line) ? ExitCode.OK : ExitCode.FAILURE).code();
         }
         WatchSettings settings = common.validate(this::settings);
+        common.warnIfPasswordIsVisible(output, "REDISCLI_AUTH");
         return StopSignal.run(ExitCode.OK, () -> {
             try (Watch watch = Watch.start(settings)) {
                 output.line("The page is at " + watch.uri());
@@ -131,7 +132,7 @@ public final class WatchCommand implements Callable<Integer> {
 
     private WatchSettings settings() {
         if (deployments.isEmpty() && copies.isEmpty() && backups.isEmpty()) {
-            throw common.usageError("Nothing to watch. Name a deployment, such as redis://127.0.0.1:6379");
+            throw common.usageError("Nothing to watch. Specify a deployment, such as redis://127.0.0.1:6379");
         }
         WatchSettings settings = alarms.addTo(new WatchSettings(token.httpAccess(listen), history));
         for (String text : deployments) {
@@ -139,7 +140,7 @@ public final class WatchCommand implements Callable<Integer> {
             settings.deployment(named.name(), Deployment.parse(named.value(), System.getenv()));
         }
         for (String text : copies) {
-            NamedArgument named = NamedArgument.uri(text);
+            NamedArgument named = NamedArgument.url(text);
             settings.copy(named.name(), named.value());
         }
         for (String text : backups) {

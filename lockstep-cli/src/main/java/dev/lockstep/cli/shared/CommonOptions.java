@@ -2,7 +2,9 @@ package dev.lockstep.cli.shared;
 
 import java.util.List;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.event.Level;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
@@ -16,6 +18,9 @@ import picocli.CommandLine.Spec;
  */
 @Command(versionProvider = VersionProvider.class, sortOptions = false, abbreviateSynopsis = true)
 public final class CommonOptions {
+    /** A password in the user info or in an option of a URI. {@code user:@host} has none. */
+    private static final Pattern URI_WITH_PASSWORD = Pattern.compile(
+            "(?i)(?:redis|valkey)[a-z+-]*://(?:(?:[^:/?#]+|[^:/?#]*:[^/?#]+)@|.*[?&]\\w*password=[^&#])");
 
     @Option(
             names = {"-h", "--help"},
@@ -32,14 +37,15 @@ public final class CommonOptions {
     @Option(
             names = "--color",
             paramLabel = "WHEN",
-            description = "Use colors: always, never, or auto, which means on a terminal unless NO_COLOR is set.",
+            description = "When to use colors: always, never or auto. Default: auto (on a terminal, unless"
+                    + " NO_COLOR is set).",
             order = 103)
     private Color color = Color.AUTO;
 
-    @Option(names = "--verbose", description = "Print on stderr what the command is doing.", order = 104)
+    @Option(names = "--verbose", description = "Log progress to stderr.", order = 104)
     private boolean verbose;
 
-    @Option(names = "--debug", description = "Print even more, and the stack trace of a failure.", order = 105)
+    @Option(names = "--debug", description = "Log details and stack traces to stderr.", order = 105)
     private boolean debug;
 
     @Spec(Spec.Target.MIXEE)
@@ -93,6 +99,23 @@ public final class CommonOptions {
         return new Output(command.commandLine().getOut(), command.commandLine().getErr(), color, asJson, service);
     }
 
+    /**
+     * Warns if a URI on the command line has a password. For commands that keep running.
+     *
+     * @param variables the environment variables from which this command reads passwords
+     */
+    public void warnIfPasswordIsVisible(Output output, String variables) {
+        // The original arguments lack what --config and @FILE have added.
+        if (command.commandLine().getParseResult().originalArgs().stream().anyMatch(URI_WITH_PASSWORD.asPredicate())) {
+            output.event(
+                    Level.WARN,
+                    "A password in a URI on the command line is visible to other users in the process list. Set "
+                            + variables + " instead, or add passwordFile=FILE to the URI"
+                            + " (sentinelPasswordFile for sentinels, keyPasswordFile for a TLS key)"
+                            + (command.findOption("--config") == null ? "" : ", or move the URI to a --config file"));
+        }
+    }
+
     /** The exception for options that conflict or are out of range. It is printed with a hint at the help. */
     public ParameterException usageError(String message) {
         return new ParameterException(command.commandLine(), message);
@@ -112,11 +135,11 @@ public final class CommonOptions {
         return command.commandLine().getParseResult().hasMatchedOption(option);
     }
 
-    /** @throws ParameterException if the user gave one of these options, which has no meaning for {@code context} */
+    /** @throws ParameterException if the user gave one of these options, which cannot be used with {@code context} */
     public void rejectOptions(List<String> options, String context) {
         for (String option : options) {
             if (isGiven(option)) {
-                throw usageError(option + " has no meaning for " + context);
+                throw usageError(option + " cannot be used with " + context);
             }
         }
     }

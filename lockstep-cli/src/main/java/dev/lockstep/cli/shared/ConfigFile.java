@@ -38,7 +38,7 @@ import org.snakeyaml.engine.v2.nodes.SequenceNode;
 final class ConfigFile {
     private static final int MAX_BYTES = 1 << 20;
     private static final String QUOTING_ADVICE =
-            "Put a value in 'quotes' if it has ': ' or ' #', ends with ':', or begins with a sign such as *";
+            "Quote values that contain ': ' or ' #', end with ':', or start with a special character such as *";
 
     /** Full-width punctuation, which Chinese input methods produce in place of YAML's. */
     private static final Pattern FULL_WIDTH = Pattern.compile("(?m)^[^#\n]*?([，、；：【】])");
@@ -105,7 +105,7 @@ final class ConfigFile {
             Optional<Mark> position = tuple.getKeyNode().getStartMark();
             if (!(tuple.getKeyNode() instanceof ScalarNode name)
                     || !name.getValue().matches("[\\w-]+")) {
-                throw invalid(position, "expected the name of an option before the colon");
+                throw invalid(position, "expected an option name before the colon");
             }
             String key =
                     name.getValue().toLowerCase(Locale.ROOT).replace('_', '-').replaceFirst("^--", "");
@@ -164,17 +164,17 @@ final class ConfigFile {
         if (value instanceof MappingNode && label.contains("=")) {
             throw invalid(
                     value.getStartMark(),
-                    key + " has a name with a colon after it; expected '=' and no space, in a list such as ['"
+                    key + " uses ':' after a name; expected '=' without spaces, in a list such as ['"
                             + label.replaceFirst("^\\[(\\w+=)]", "$1") + "']");
         }
         if (!(value instanceof ScalarNode scalar)) {
             throw invalid(
                     value.getStartMark(),
-                    key + " has a nested value; expected text, or a list of texts. " + QUOTING_ADVICE);
+                    key + " has a nested value; expected a string or a list of strings. " + QUOTING_ADVICE);
         }
         if (scalar.getValue().isEmpty()
                 || (scalar.isPlain() && scalar.getValue().matches("~|null|Null|NULL"))) {
-            throw invalid(value.getStartMark(), key + " has no value; give one, or remove the line");
+            throw invalid(value.getStartMark(), key + " has no value; set one or remove the line");
         }
         if (scalar.isPlain() && scalar.getValue().matches("(?s)[‘’“”„].*")) {
             throw invalid(value.getStartMark(), key + " begins with a typographic quote; expected 'straight quotes'");
@@ -184,7 +184,8 @@ final class ConfigFile {
             throw invalid(
                     value.getStartMark(),
                     key
-                            + " has \\x in double quotes, where YAML makes a character of it and not a byte; use 'single quotes'");
+                            + " has \\x in double quotes, which YAML reads as a character instead of a byte; use"
+                                    + " single quotes");
         }
         return isQuoted(value) ? scalar.getValue() : scalar.getValue().strip(); // YAML ends a block with a line break
     }
@@ -194,8 +195,8 @@ final class ConfigFile {
                 .matcher(yaml)
                 .results()
                 .findFirst()
-                .map(sign -> ". Line " + yaml.substring(0, sign.end()).lines().count() + " has the full-width sign "
-                        + sign.group(1) + ", where YAML knows only , : [ ]")
+                .map(sign -> ". Line " + yaml.substring(0, sign.end()).lines().count() + " contains the full-width character "
+                        + sign.group(1) + "; YAML requires ASCII , : [ ]")
                 .orElse("");
     }
 
@@ -218,10 +219,10 @@ final class ConfigFile {
             // The scanner notices a missing colon or quote only lines later.
             throw invalid(
                     e instanceof ScannerException ? e.getContextMark().or(e::getProblemMark) : e.getProblemMark(),
-                    "this is not one YAML document; expected lines such as 'listen: 9641'. " + QUOTING_ADVICE
+                    "invalid YAML; expected a single document with lines such as 'listen: 9641'. " + QUOTING_ADVICE
                             + fullWidthHint(yaml));
         } catch (YamlEngineException e) {
-            throw new IllegalArgumentException(file + " has control characters; save it as plain text in UTF-8", e);
+            throw new IllegalArgumentException(file + " contains control characters; save it as plain UTF-8 text", e);
         }
     }
 
@@ -229,23 +230,23 @@ final class ConfigFile {
         try (InputStream content = Files.newInputStream(file)) {
             byte[] bytes = content.readNBytes(MAX_BYTES + 1);
             if (bytes.length > MAX_BYTES) {
-                throw new IllegalArgumentException(file + " is longer than 1 MiB; expected a YAML file of options");
+                throw new IllegalArgumentException(file + " is larger than 1 MiB; expected a YAML file of options");
             }
             StringWriter text = new StringWriter();
             new YamlUnicodeReader(new ByteArrayInputStream(bytes)).transferTo(text);
             return text.toString();
         } catch (CharacterCodingException e) {
-            throw new IllegalArgumentException(file + " is not text in UTF-8; save it as UTF-8", e);
+            throw new IllegalArgumentException(file + " is not valid UTF-8; save it as UTF-8", e);
         } catch (IOException e) {
             String reason;
             if (e instanceof NoSuchFileException) {
-                reason = "there is no such file";
+                reason = "no such file";
             } else if (e instanceof AccessDeniedException) {
-                reason = "this process may not read it";
+                reason = "permission denied";
             } else {
                 reason = e.getMessage();
             }
-            throw new IllegalArgumentException("--config " + file + " cannot be read: " + reason, e);
+            throw new IllegalArgumentException("Cannot read the --config file " + file + ": " + reason, e);
         }
     }
 

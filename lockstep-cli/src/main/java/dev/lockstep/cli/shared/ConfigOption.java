@@ -33,8 +33,8 @@ public final class ConfigOption {
     @Option(
             names = "--config",
             paramLabel = "FILE",
-            description =
-                    "A YAML file with these options as keys, such as 'listen: 9641'. The command line wins over it.",
+            description = "Read options from this YAML file, such as 'listen: 9641'. Options on the command line"
+                    + " take precedence.",
             parameterConsumer = Expansion.class,
             order = 50)
     @SuppressWarnings("UnusedVariable") // the consumer acts on it
@@ -48,7 +48,7 @@ public final class ConfigOption {
                 : null;
         return entry == null
                 ? message
-                : errorMessage(entry, "is wrong: " + message.replaceFirst("^Invalid value for option [^:]*: ", ""));
+                : errorMessage(entry, "has an invalid value: " + message.replaceFirst("^Invalid value for option [^:]*: ", ""));
     }
 
     /** Adds the file's options to the arguments, so that picocli treats them as if they were typed. */
@@ -61,12 +61,12 @@ public final class ConfigOption {
         public void consumeParameters(Stack<String> args, ArgSpec config, CommandSpec command) {
             try {
                 if (args.isEmpty()) {
-                    throw new IllegalArgumentException("--config needs the name of a file");
+                    throw new IllegalArgumentException("--config requires a file name");
                 }
                 Path file = TypedPath.of(args.pop());
                 Set<ArgSpec> onCommandLine = laterArguments(args, command);
                 if (onCommandLine.contains(config)) {
-                    throw new IllegalArgumentException("--config is given twice; expected one file");
+                    throw new IllegalArgumentException("--config can be specified only once");
                 }
                 onCommandLine.addAll(command.commandLine().getParseResult().matchedArgs());
                 Map<String, ArgSpec> keys = argumentsByKey(command, config);
@@ -129,15 +129,15 @@ public final class ConfigOption {
                 throw invalid(
                         entry,
                         suggestions.isEmpty()
-                                ? "is no option. The keys are " + String.join(", ", keys.keySet())
-                                : "is no option. Did you mean " + String.join(" or ", suggestions) + "?");
+                                ? "is not a known option. Valid options: " + String.join(", ", keys.keySet())
+                                : "is not a known option. Did you mean " + String.join(" or ", suggestions) + "?");
             }
             if (seen.put(argument, entry) != null) {
                 throw invalid(
-                        entry, "is given twice; keep one" + (argument.isMultiValue() ? ", with a list [a, b]" : ""));
+                        entry, "is specified twice; keep one entry" + (argument.isMultiValue() ? ", with a list [a, b]" : ""));
             }
             if (entry.values().size() != 1 && !argument.isMultiValue()) {
-                throw invalid(entry, "has a list; expected one value");
+                throw invalid(entry, "takes a single value, not a list");
             }
             if (argument.isMultiValue()
                     && entry.unquoted().stream().anyMatch(value -> value.matches("(?s).*[，、；].*"))) {
@@ -145,13 +145,16 @@ public final class ConfigOption {
                         .warn(
                                 errorMessage(
                                         entry,
-                                        "has a full-width comma or semicolon, which separates nothing and stays in the value. Write a list such as ['a', 'b'], or put the one value in 'quotes'"));
+                                        "contains a full-width comma or semicolon, which is treated as part of the"
+                                                + " value. Use a list such as ['a', 'b'] for several values, or quote"
+                                                + " a single value"));
             }
             if (argument.isMultiValue()
                     && entry.unquoted().stream().anyMatch(value -> looksLikeSeveralValues(value, argument))) {
                 throw invalid(
                         entry,
-                        "seems to have several values in one; write a list such as ['a', 'b'], or put the one value in 'quotes'");
+                        "appears to contain several values. Use a list such as ['a', 'b'] for several values,"
+                                + " or quote a single value");
             }
         }
         return seen;
@@ -171,7 +174,7 @@ public final class ConfigOption {
             return switch (value.toLowerCase(Locale.ROOT)) {
                 case "true", "yes", "on" -> List.of("--" + entry.key());
                 case "false", "no", "off" -> List.of();
-                default -> throw invalid(entry, "is a switch; expected true or false");
+                default -> throw invalid(entry, "must be true or false");
             };
         }
         return List.of(argument.isOption() ? "--" + entry.key() + "=" + value : value);

@@ -5,7 +5,7 @@ import java.util.HashMap;
 import java.util.Map;
 import picocli.CommandLine.ITypeConverter;
 
-/** Reads a deployment URI. It throws picocli's own exception, because for any other picocli prints the URI with its password. */
+/** Reads a deployment URI or HOST:PORT. It throws picocli's own exception, because for any other picocli prints the URI with its password. */
 public final class DeploymentConverter implements ITypeConverter<Deployment> {
     private static final String PASSWORD_VARIABLE = "REDISCLI_AUTH";
     private static final String SENTINEL_PASSWORD_VARIABLE = "REDIS_SENTINEL_PASSWORD";
@@ -15,8 +15,13 @@ public final class DeploymentConverter implements ITypeConverter<Deployment> {
         return parse(uri, System.getenv());
     }
 
+    /** Turns {@code HOST:PORT} into the URI of a single server, and returns any other text as it is. */
+    public static String withScheme(String text) {
+        return text.matches("[^/@]+:\\d+") ? "redis://" + text : text;
+    }
+
     private static Deployment parse(String uri, Map<String, String> environment) {
-        return new ParsingConverter<>(text -> Deployment.parse(text, environment)).convert(uri);
+        return new ParsingConverter<>(text -> Deployment.parse(withScheme(text), environment)).convert(uri);
     }
 
     /**
@@ -36,14 +41,6 @@ public final class DeploymentConverter implements ITypeConverter<Deployment> {
         String password = environment.get(variable);
         if (password != null && !password.isEmpty()) {
             environment.put(general, password);
-        }
-    }
-
-    /** Also reads {@code HOST:PORT}, as the URI of a single server. */
-    public static final class WithBareAddress implements ITypeConverter<Deployment> {
-        @Override
-        public Deployment convert(String uri) {
-            return parse(uri.matches("[^/@]+:\\d+") ? "redis://" + uri : uri, System.getenv());
         }
     }
 

@@ -49,8 +49,8 @@ public final class DurationConverter implements ITypeConverter<Duration> {
 
     private static TypeConversionException invalid(String text) {
         return new TypeConversionException(
-                "'" + text + "' is not a time above zero; expected a number of seconds or one with ms, s, m, h or d,"
-                        + " such as 500ms");
+                "'" + text + "' is not a positive duration; expected seconds, or a number with the unit ms, s, m, h"
+                        + " or d, such as 500ms");
     }
 
     /** Takes the next argument as the option's value only if it is a time: in {@code --watch URI} it is not. */

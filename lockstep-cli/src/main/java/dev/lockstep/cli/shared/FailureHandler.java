@@ -11,6 +11,7 @@ import java.io.PrintWriter;
 import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -36,17 +37,35 @@ public final class FailureHandler
     /** Runs the command, and also reports an {@code OutOfMemoryError}, since picocli passes only exceptions to its handler. */
     @Override
     public int execute(ParseResult parsed) {
+        List<CommandLine> commands = parsed.asCommandLineList();
+        CommandLine command = commands.get(commands.size() - 1);
+        // Picocli takes -h HOST for a request for help, and then ignores unknown arguments.
+        if (commands.stream().anyMatch(CommandLine::isUsageHelpRequested)) {
+            RedisCliHint hint = new RedisCliHint(command, parsed.originalArgs());
+            if (hint.hasHost() && print(hint, command)) {
+                return ExitCode.USAGE.code();
+            }
+        }
         try {
             return new RunLast().execute(parsed);
         } catch (OutOfMemoryError e) {
-            List<CommandLine> commands = parsed.asCommandLineList();
-            return report(e, commands.get(commands.size() - 1));
+            return report(e, command);
         }
+    }
+
+    /** Returns whether the hint applies. */
+    private static boolean print(RedisCliHint hint, CommandLine command) {
+        Optional<List<String>> lines = hint.lines();
+        lines.ifPresent(text -> text.forEach(line -> command.getErr().println(line)));
+        return lines.isPresent();
     }
 
     @Override
     public int handleParseException(ParameterException thrown, String[] args) {
         CommandLine command = thrown.getCommandLine();
+        if (print(new RedisCliHint(command, List.of(args)), command)) {
+            return ExitCode.USAGE.code();
+        }
         ParameterException failure = preferUnknownOption(thrown);
         PrintWriter err = command.getErr();
         err.println("lockstep: " + usageErrorMessage(failure));
@@ -93,7 +112,7 @@ public final class FailureHandler
         command.getErr()
                 .println(
                         suggestions.isEmpty()
-                                ? "The commands are " + String.join(", ", commands) + "."
+                                ? "Available commands: " + String.join(", ", commands) + "."
                                 : "Did you mean: " + name + " " + String.join(" or " + name + " ", suggestions) + "?");
         return true;
     }
@@ -172,7 +191,7 @@ public final class FailureHandler
         if (failure instanceof OutOfMemoryError) {
             long megabytes = Runtime.getRuntime().maxMemory() >> 20;
             return "Java ran out of memory with a heap of " + megabytes + " MB: " + failure.getMessage()
-                    + ". Give it more, for example with JDK_JAVA_OPTIONS=-Xmx" + 4 * megabytes + "m";
+                    + ". Increase the heap, for example with JDK_JAVA_OPTIONS=-Xmx" + 4 * megabytes + "m";
         }
         if (failure instanceof TopologyException
                 || failure instanceof SwitchoverException
@@ -183,8 +202,8 @@ public final class FailureHandler
                 || failure instanceof UncheckedIOException) {
             return String.valueOf(failure.getMessage());
         }
-        return "This should not have happened: " + maskPasswords(failure.toString())
-                + "\nRun it again with --debug to see where, and report it.";
+        return "Unexpected error: " + maskPasswords(failure.toString())
+                + "\nThis is probably a bug. Rerun with --debug to get a stack trace, and report it.";
     }
 
     @Override

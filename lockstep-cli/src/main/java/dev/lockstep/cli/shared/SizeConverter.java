@@ -35,7 +35,7 @@ public final class SizeConverter implements ITypeConverter<Long> {
 
     private static TypeConversionException invalid(String text) {
         return new TypeConversionException("'" + text
-                + "' is not a size above zero; expected a number of bytes or one with K, M, G or T, such as 8G");
+                + "' is not a positive size; expected bytes, or a number with the suffix K, M, G or T, such as 8G");
     }
 
     /** Formats bytes with one decimal, in the largest unit that gives a number of at least 1. */

@@ -102,7 +102,7 @@ public final class TimeParser {
         try {
             return parser.parseDateTime(normalized);
         } catch (DateTimeException e) {
-            throw parser.invalid("is not a time: " + e.getMessage());
+            throw parser.invalid("is not a valid time: " + e.getMessage());
         }
     }
 
@@ -121,8 +121,9 @@ public final class TimeParser {
     private Instant parseDateTime(String normalized) {
         Matcher match = DATE_TIME.matcher(toIsoOrder(normalized.replaceFirst(WEEKDAY, "")));
         if (!match.matches()) {
-            throw invalid("is not a time with a zone; expected one such as 2026-12-22T14:30:00Z,"
-                    + " '2026-12-22 15:30 Europe/Berlin' or '10 minutes ago', seconds since 1970, or a moment's name");
+            throw invalid("is not a timestamp with a time zone; expected a value such as 2026-12-22T14:30:00Z,"
+                    + " '2026-12-22 15:30 Europe/Berlin' or '10 minutes ago', a Unix timestamp, or the name"
+                            + " of a restore point");
         }
         String seconds = Objects.requireNonNullElse(match.group(6), "0").replace(',', '.');
         LocalDateTime localTime = LocalDateTime.of(
@@ -138,10 +139,10 @@ public final class TimeParser {
                         .intValue());
         if (normalized.matches(WEEKDAY + ".*")
                 && !localTime.getDayOfWeek().name().startsWith(normalized.substring(0, 3))) {
-            throw invalid("names two days, because " + localTime.toLocalDate() + " is a "
+            throw invalid("has the wrong weekday: " + localTime.toLocalDate() + " is a "
                     + localTime.getDayOfWeek().name().charAt(0)
                     + localTime.getDayOfWeek().name().substring(1).toLowerCase(Locale.ROOT)
-                    + ". Leave the weekday out");
+                    + ". Correct or omit the weekday");
         }
         return localTime.toInstant(offset(localTime, match.group(8)));
     }
@@ -159,7 +160,7 @@ public final class TimeParser {
         return Arrays.stream(Month.values())
                 .filter(month -> month.name().startsWith(word) || word.matches("0?" + month.getValue()))
                 .findFirst()
-                .orElseThrow(() -> new DateTimeException("expected a month's number or English name, not " + word));
+                .orElseThrow(() -> new DateTimeException("expected a month number or an English month name, but got " + word));
     }
 
     private static int hour(MatchResult match) {
@@ -175,7 +176,7 @@ public final class TimeParser {
 
     private ZoneOffset offset(LocalDateTime localTime, String zone) {
         if (zone.isEmpty()) {
-            throw invalid("is not a time with a zone. Add one, as in '" + localTime + " UTC', '" + localTime
+            throw invalid("has no time zone. Add one, as in '" + localTime + " UTC', '" + localTime
                     + " +01:00' or '" + localTime + " Europe/Berlin'");
         }
         if (zone.matches("Z|UTC?|GMT")) {
@@ -186,7 +187,7 @@ public final class TimeParser {
             return ZoneOffset.of(zone.replaceFirst("^[A-Z]+", "").replaceFirst("^(.)(\\d:)", "$10$2"));
         }
         if (AMBIGUOUS.containsKey(zone)) {
-            throw invalid("has several meanings. Instead of " + zone + " write an offset such as +01:00, or "
+            throw invalid("has an ambiguous time zone. Replace " + zone + " with an offset such as +01:00, or "
                     + AMBIGUOUS.get(zone));
         }
         for (Map.Entry<String, String> region : ABBREVIATIONS.entrySet()) {
@@ -200,8 +201,8 @@ public final class TimeParser {
                 .filter(name -> name.contains("/") && name.equalsIgnoreCase(zone))
                 .findFirst()
                 .map(name -> regionOffset(localTime, ZoneId.of(name)))
-                .orElseThrow(() -> invalid("has the unknown zone " + zone
-                        + "; expected UTC, an offset such as +01:00, or a place such as Europe/Berlin"));
+                .orElseThrow(() -> invalid("has an unknown time zone " + zone
+                        + "; expected UTC, an offset such as +01:00, or a zone ID such as Europe/Berlin"));
     }
 
     /**
@@ -213,7 +214,7 @@ public final class TimeParser {
         ZoneOffset named = ZoneOffset.ofTotalSeconds(
                 rules.getStandardOffset(localTime.atZone(region).toInstant()).getTotalSeconds() + 3600 * dstHours);
         if (!rules.isValidOffset(localTime, named)) {
-            throw invalid("has two meanings, because " + region + " did not have " + abbreviation + " then. Write "
+            throw invalid("is ambiguous, because " + region + " was not on " + abbreviation + " at that time. Use "
                     + formatAlternatives(localTime, List.of(named, regionOffset(localTime, region))));
         }
         return named;
@@ -224,8 +225,8 @@ public final class TimeParser {
         if (change == null) {
             return region.getRules().getOffset(localTime);
         }
-        throw invalid((change.isGap() ? "never came" : "came twice") + ", because the clocks of " + region
-                + " were changed. Write "
+        throw invalid((change.isGap() ? "does not exist" : "is ambiguous") + " because of a clock change in " + region
+                + ". Use "
                 + formatAlternatives(localTime, List.of(change.getOffsetBefore(), change.getOffsetAfter())));
     }
 

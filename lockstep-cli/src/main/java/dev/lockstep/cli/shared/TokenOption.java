@@ -13,9 +13,8 @@ public final class TokenOption {
     @Option(
             names = "--token-file",
             paramLabel = "FILE",
-            description =
-                    "A file with the token that HTTP requests must have. Needed if other machines can reach --listen."
-                            + " Default: the value of LOCKSTEP_TOKEN, if it is set.",
+            description = "Read the token that HTTP requests must present from this file. A token is required if"
+                    + " other hosts can reach --listen. Default: the value of LOCKSTEP_TOKEN.",
             order = 41)
     private @Nullable Path file;
 

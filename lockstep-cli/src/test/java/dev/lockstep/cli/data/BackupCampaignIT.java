@@ -250,7 +250,7 @@ class BackupCampaignIT {
                         .as("whether the end is equal")
                         .isTrue();
 
-                assertThat(restore(target, "--until", "marked").out()).contains("exact moment 'marked'");
+                assertThat(restore(target, "--until", "marked").out()).contains("Restore point: 'marked'", "consistent across all shards");
                 WriteHistory.Span span = history.span(WriteHistory.read(target), list -> true, lost);
                 assertThat(span.from()).as("the exact moment").isPositive().isLessThanOrEqualTo(span.to());
             }
@@ -285,7 +285,7 @@ class BackupCampaignIT {
                 }
                 continue;
             }
-            assertThat(run.out()).containsAnyOf("a moment by the clock", "exact moment");
+            assertThat(run.out()).containsAnyOf("accurate to a few milliseconds", "consistent across all shards");
             BitSet numbers = WriteHistory.read(target);
             int[] shards = shardsAt(second * 1000);
             for (int shard : IntStream.of(shards).distinct().toArray()) {

@@ -59,7 +59,7 @@ class BackupCommandIT {
 
             Run made = Run.of("backup", "--from", from, "--dir", folder, "--once");
             assertThat(made.code()).as(made.err()).isZero();
-            assertThat(made.out()).endsWith("no ACL users and no settings.\n");
+            assertThat(made.out()).endsWith("not ACL users or server configuration.\n");
             Released.holds("backup", Run.of("backup", "--from", from, "--dir", temp + "/other", "--once", "--json"));
 
             Run status = Run.of("status", from, "--backup", folder, "--fail-on=warn");
@@ -79,7 +79,7 @@ class BackupCommandIT {
             Run restored = Run.of("restore", folder, "--to", to, "--existing=wipe", "--expiry=as-then");
             assertThat(target.primary().command("GET", "key")).isEqualTo("value");
             String printedSeconds =
-                    restored.out().replaceFirst("(?s).*a moment by the clock, \\S+ \\((\\S+)\\).*", "$1");
+                    restored.out().replaceFirst("(?s).*Restore point: \\S+ \\((\\S+)\\).*", "$1");
             assertThat(Run.of("restore", folder, "--until", printedSeconds, "--into", temp + "/into")
                             .out())
                     .contains("(" + printedSeconds + ")");
@@ -140,7 +140,7 @@ class BackupCommandIT {
             assertThat(list.at("/periods/0/lastKeys").asLong()).isOne();
             String before = list.at("/incidents/0/moment").asString();
             assertThat(Run.of("restore", folder, "--list").out())
-                    .contains("a gap, because the backup was not running", before, "It is pinned");
+                    .contains("a gap, because the backup was not running", before, "(pinned;");
             assertThat(Run.of("restore", folder, "--until", before + "#1", "--to", target.uri() + SLOW)
                             .code())
                     .isZero();
@@ -156,7 +156,7 @@ class BackupCommandIT {
             Run salvaged = Run.of(
                     "restore", folder, "--until", inGap, "--salvage", "--existing=wipe", "--to", target.uri() + SLOW);
             assertThat(salvaged.code()).as(salvaged.err()).isEqualTo(3);
-            assertThat(salvaged.out()).contains("Left out: Writes to shard-0 after", "This is no moment");
+            assertThat(salvaged.out()).contains("Skipped: Writes to shard-0 after", "Partial restore: shards");
             assertThat(target.primary().command("GET", "key")).isEqualTo("value");
         }
     }

@@ -35,7 +35,7 @@ class LoadCommandIT {
 
             Run loaded = Run.of("sync", "--from", "FILE://" + whole, to);
             assertThat(loaded.code()).as(loaded.err()).isZero();
-            assertThat(loaded.out()).contains("1 keys now").doesNotContain("s3cret");
+            assertThat(loaded.out()).contains("now has 1 key").doesNotContain("s3cret");
 
             String both = "--from=file:" + other + ", " + cut;
             Run refused = Run.of("sync", both, to, "--existing=replace");
@@ -53,11 +53,11 @@ class LoadCommandIT {
 
     @ParameterizedTest
     @CsvSource({
-        "sync --from dump.rdb, write file: before",
-        "sync --from file:, a path is empty",
-        "sync --from file:a --cut-over, --cut-over has no meaning for files",
+        "sync --from dump.rdb, use file:PATH",
+        "sync --from file:, the path is empty",
+        "sync --from file:a --cut-over, --cut-over cannot be used with --from file:PATH",
         "sync --from file:a --copy-name a, --copy-name is not supported",
-        "sync --from redis://127.0.0.1:1 --salvage, --salvage has no meaning",
+        "sync --from redis://127.0.0.1:1 --salvage, --salvage cannot be used with",
         "verify --from file:a, expected a deployment"
     })
     void wrongUsageIsExplained(String line, String words) {

@@ -8,8 +8,8 @@ class PreflightFactsTest {
 
     @Test
     void aCheckThatCouldNotBeMadeHasNotPassed() {
-        assertThat(PreflightFacts.verdict(0, 0)).isEqualTo("Nothing stands in the way.");
+        assertThat(PreflightFacts.verdict(0, 0)).isEqualTo("No blocking problems found.");
         assertThat(PreflightFacts.verdict(0, 1)).startsWith("1 check could not be completed");
-        assertThat(PreflightFacts.verdict(2, 1)).isEqualTo("2 things stand in the way.");
+        assertThat(PreflightFacts.verdict(2, 1)).isEqualTo("Found 2 blocking problems.");
     }
 }

@@ -151,14 +151,14 @@ class SyncCommandIT {
             };
             Run run = Run.of(words);
             assertThat(run.code()).isEqualTo(1);
-            assertThat(run.err()).contains("The source holds no key, but the target does. Nothing was removed");
+            assertThat(run.err()).contains("The source is empty, but the target is not. Nothing was deleted");
             assertThat(full.primary().command("GET", "precious")).isEqualTo("1");
             assertThat(Run.of(with(words, "--dry-run")).out()).contains("Did you swap source and target?");
 
             Run wanted = Run.of(with(words, "--existing", "replace"));
             assertThat(wanted.code()).isZero();
             assertThat(wanted.err())
-                    .contains("The target has 1 keys. Those that the source does not have will be removed.");
+                    .contains("The target already has 1 key. Keys that are not in the source will be deleted.");
             assertThat(full.primary().command("EXISTS", "precious")).isEqualTo(0L);
         }
     }
@@ -217,7 +217,8 @@ class SyncCommandIT {
             assertThat(refused.code()).isEqualTo(1);
             assertThat(refused.out()).isEmpty();
             assertThat(refused.err())
-                    .startsWith("lockstep: Another process copies to this target: process " + child.pid() + " on ");
+                    .containsOnlyOnce("warning: A password in a URI")
+                    .contains("\nlockstep: Another process copies to this target: process " + child.pid() + " on ");
             assertThat(child.end("TERM")).isZero();
             assertThat(child.err()).isEmpty();
         }
@@ -241,7 +242,8 @@ class SyncCommandIT {
                 Run.of("sync", "--from", source.uri() + SLOW, "--to", source.uri() + SLOW, "--spool", temp + "/itself");
         assertThat(run.code()).isEqualTo(1);
         assertThat(run.err())
-                .startsWith("lockstep: Target server 127.0.0.1:" + source.primary().port()
+                .containsOnlyOnce("warning: A password in a URI")
+                .contains("\nlockstep: Target server 127.0.0.1:" + source.primary().port()
                         + " is also part of the source")
                 .doesNotContain("s3cret", "\tat ");
     }
@@ -274,7 +276,7 @@ class SyncCommandIT {
             assertThat(clear.out())
                     .startsWith("ok       The source is one primary, redis ")
                     .contains("\nwarning  The target has 1 key: keys that do not exist in the source will be removed.")
-                    .endsWith("Nothing stands in the way. Nothing was changed.\n");
+                    .endsWith("No blocking problems found. Nothing was changed.\n");
             Run full = Run.of(with(words, "--existing", "fail", "--json"));
             assertThat(full.code()).isEqualTo(1);
             Released.holds("sync-dry-run", full, "weight");
@@ -308,7 +310,7 @@ class SyncCommandIT {
                             "\nEQUAL: ",
                             "Point the application to redis://127.0.0.1:"
                                     + other.primary().port())
-                    .endsWith("and takes none for another 10s. After that it accepts writes again.\n");
+                    .endsWith("and stay paused for another 10s. After that, the source accepts writes again.\n");
             assertThat(done.out() + differing.out()).doesNotContain("s3cret");
             assertThat(other.primary().command("DBSIZE"))
                     .isEqualTo(source.primary().command("DBSIZE"));
@@ -324,6 +326,6 @@ class SyncCommandIT {
         Files.writeString(temp.resolve("file"), "not a folder");
         Run run = sync("file", "--until-caught-up");
         assertThat(run.code()).isEqualTo(1);
-        assertThat(run.err()).startsWith("lockstep: The spool folder " + temp.resolve("file"));
+        assertThat(run.err()).contains("\nlockstep: The spool folder " + temp.resolve("file"));
     }
 }

@@ -102,10 +102,10 @@ class SyncTextTest {
                 .isEqualTo("1:01 min  one: live, lag 2 B, 0.3 s; two: connecting (nothing listens there)");
         String table = SyncText.lines(facts).stream().map(Object::toString).collect(Collectors.joining("\n"));
         assertThat(table).isEqualTo("""
-                from redis://127.0.0.1:1  to redis://127.0.0.1:2  for 1:01 min
+                Source: redis://127.0.0.1:1  Target: redis://127.0.0.1:2  Elapsed: 1:01 min
 
-                SHARD  PHASE       KEYS  LAG    FOR  PROBLEM
-                one    live           0  2 B  0.3 s
-                two    connecting     0              nothing listens there""");
+                SHARD  PHASE       KEYS  LAG  LAG TIME  PROBLEM
+                one    live           0  2 B     0.3 s
+                two    connecting     0                 nothing listens there""");
     }
 }

@@ -77,7 +77,7 @@ class VerifyIT {
     void equalEndsWith0() throws IOException {
         Run run = verify();
         assertThat(run.code()).as(run.err()).isZero();
-        assertThat(run.out()).isEqualTo("EQUAL: 3 keys compared, 0 differ\n");
+        assertThat(run.out()).isEqualTo("EQUAL: 3 keys compared, 0 different\n");
         assertThat(run.err()).containsPattern("\\d+ s  compared ");
         Released.holds("verify-equal", verify("--json"));
     }
@@ -90,13 +90,13 @@ class VerifyIT {
         Run run = verify();
         assertThat(run.code()).as(run.err()).isEqualTo(3);
         assertThat(run.out())
-                .startsWith("DIFFERENT: 3 keys compared, 3 differ\n\n  KEY  WHAT DIFFERS\n")
+                .startsWith("DIFFERENT: 3 keys compared, 3 different\n\n  KEY  DIFFERENCE\n")
                 .contains("  b    missing in the target\n", "  d    only in the target\n")
                 .contains("  c    value: length 1, in the target 2\n");
 
         Run some = verify("--exclude", "[bd]", "--match", "*");
         assertThat(some.code()).isEqualTo(3);
-        assertThat(some.out()).contains("2 keys compared, 1 differ");
+        assertThat(some.out()).contains("2 keys compared, 1 different");
         assertThat(verify("--match", "a").code()).isZero();
         assertThat(verify("--databases", "1").code()).isZero();
     }
@@ -105,7 +105,7 @@ class VerifyIT {
     void patternsThatMatchNothingAreTold() {
         Run run = verify("--match", "typo:*");
         assertThat(run.code()).isZero();
-        assertThat(run.out()).contains("EQUAL: 0 keys compared", "No key of either side matches these patterns");
+        assertThat(run.out()).contains("EQUAL: 0 keys compared", "No key in the source or target matches the patterns");
         assertThat(verify("--match", "typo:*", "--fail-on-empty").code()).isEqualTo(1);
         assertThat(verify("--match", "typo:*", "--json").out()).contains("\"noKeyChosen\":true");
         assertThat(verify("--match", "a", "--fail-on-empty").code()).isZero();
@@ -118,7 +118,7 @@ class VerifyIT {
         assertThat(lower.code()).as(lower.err()).isZero();
         assertThat(lower.out())
                 .startsWith(
-                        "EQUAL in the share of member 0/2: 2 keys compared, 0 differ\nOnly this share was compared.");
+                        "EQUAL for member 0/2: 2 keys compared, 0 different\nOnly this member's keys were compared.");
         Run upper = verify("--member", "1/2", "--json");
         assertThat(upper.code()).isEqualTo(3);
         assertThat(upper.out()).contains("\"keys\":1,", "\"member\":\"1/2\"");
@@ -170,7 +170,7 @@ class VerifyIT {
             Run run = verify();
             assertThat(run.code()).as(run.out() + run.err()).isEqualTo(1);
             assertThat(run.out())
-                    .startsWith("UNSETTLED: 3 keys compared, 0 differ, 1 would not settle")
+                    .startsWith("UNSETTLED: 3 keys compared, 0 different, 1 inconclusive")
                     .contains("  a    kept changing; last difference: value");
         } finally {
             stop.countDown();
@@ -212,7 +212,7 @@ class VerifyIT {
         Map<String, String> password = Map.of("LOCKSTEP_TARGET_AUTH", "s3cret");
         try (Child child =
                 Child.start(temp, password, "verify", "--rate", "10", "--from", target.uri(), "--to", bare)) {
-            await().atMost(Duration.ofSeconds(60)).until(() -> child.err().contains("to look at again"));
+            await().atMost(Duration.ofSeconds(60)).until(() -> child.err().contains("to recheck"));
             assertThat(child.end("INT")).isEqualTo(130);
             assertThat(child.line()).isNull();
             assertThat(child.err()).doesNotContain("\tat ", "s3cret");

@@ -34,7 +34,7 @@ class VerifyTextTest {
     void equalIsOneLine() {
         assertThat(printed(new VerifyResult(
                         12_345, 0, 0, List.of(), List.of(), List.of(), List.of(), Duration.ofSeconds(3))))
-                .isEqualTo("EQUAL: 12,345 keys compared, 0 differ\n");
+                .isEqualTo("EQUAL: 12,345 keys compared, 0 different\n");
     }
 
     @Test
@@ -57,14 +57,14 @@ class VerifyTextTest {
                         List.of("slots moved"),
                         Duration.ofSeconds(3))))
                 .isEqualTo("""
-                        DIFFERENT: 1,000 keys compared, 4 differ, 1 would not settle
+                        DIFFERENT: 1,000 keys compared, 4 different, 1 inconclusive
 
-                          KEY               DATABASE  WHAT DIFFERS
+                          KEY               DATABASE  DIFFERENCE
                           user:1                      value: 1 field differs; expires never, in the target 2100-01-01T00:00:00Z
-                          (the empty name)         3  missing in the target
-                          2 more differ; --name says how many to name
+                          (empty key name)         3  missing in the target
+                          ... and 2 more; raise --name to list more keys
 
-                          KEY  WHAT IS KNOWN
+                          KEY  WHY INCONCLUSIVE
                           hot  kept changing
 
                           functions: library lib: missing in the target
@@ -87,7 +87,7 @@ class VerifyTextTest {
         assertThat(out.toString())
                 .startsWith("DIFFERENT: ")
                 .contains(
-                        "\nNo cut-over: the source takes writes again (it took none for 1.5s). The copy is unchanged");
+                        "\nCut-over aborted: the source accepts writes again (paused for 1.5s). The sync state is unchanged");
     }
 
     @Test
@@ -96,9 +96,9 @@ class VerifyTextTest {
                         new VerifyProgress(Phase.COMPARE, 0, 20_000, 100_000, 2, 0, 3, Duration.ofSeconds(5)),
                         Duration.ofSeconds(4)))
                 .isEqualTo(
-                        "5 s  compared 20,000 of about 100,000 keys, 5,000/s, 16 s left, 2 differ, 3 to look at again");
+                        "5 s  compared 20,000 of about 100,000 keys, 5,000/s, 16 s left, 2 different, 3 to recheck");
         assertThat(VerifyProgressLine.text(
                         new VerifyProgress(Phase.EXTRA, 2, 0, 7, 0, 1, 0, Duration.ofSeconds(9)), Duration.ZERO))
-                .isEqualTo("9 s  database 2: looked for extra keys among 0 of about 7 keys, 0 differ, 1 unsettled");
+                .isEqualTo("9 s  database 2: checking for extra keys: 0 of about 7 keys, 0 different, 1 inconclusive");
     }
 }

@@ -42,9 +42,9 @@ class AcceptOptionTest {
             value = {
                 "replica-dwon | Did you mean replica-down?",
                 "replica-down for 2h | until 2027-01-01T02:00:00Z",
-                "replica-down until 2027-02-30 | has no valid end",
-                "replica-down until tomorrow | has no valid end",
-                "redis://:secret@host:6379 | has another form"
+                "replica-down until 2027-02-30 | has an invalid end date",
+                "replica-down until tomorrow | has an invalid end date",
+                "redis://:secret@host:6379 | Invalid value for --accept"
             })
     void saysWhatIsWrong(String text, String message) {
         assertThatThrownBy(() -> AcceptOption.parse(text, NOW))

@@ -35,7 +35,7 @@ class AlarmOptionsTest {
 
     @Test
     void aTestAlarmNeedsAReceiverWithAForm() {
-        assertThat(Run.of("watch", "--test-alarm").err()).contains("has no receiver");
+        assertThat(Run.of("watch", "--test-alarm").err()).contains("requires a receiver");
         Run run = Run.of("watch", "--test-alarm", "--alarm", "http://127.0.0.1:1/t0ps3cret");
         assertThat(run.code()).isEqualTo(ExitCode.USAGE.code());
         assertThat(run.err()).contains("expected FORM=URL").doesNotContain("t0ps3cret");

@@ -41,9 +41,9 @@ class SwitchoverIT {
             LocalServer second = redis.primary();
             assertThat(second).isNotEqualTo(first);
             assertThat(text.out())
-                    .startsWith("mymaster: the primary is " + at(second) + ", before: " + at(first))
-                    .containsPattern("writes were paused for +\\d+ ms")
-                    .containsPattern("acknowledged and lost +0 writes")
+                    .startsWith("Switched mymaster from " + at(first) + " to " + at(second))
+                    .containsPattern("write pause +\\d+ ms")
+                    .containsPattern("writes lost +0 ")
                     .doesNotContain("s3cret", "note");
             assertThat(text.err())
                     .contains("Looking at mymaster", "Writes are held back", at(second) + " is the primary")
@@ -100,7 +100,7 @@ class SwitchoverIT {
             LocalServer replica = redis.replicas(redis.primary(0)).get(0);
             Run run = Run.of("switchover", "--to", at(replica), redis.uri());
             assertThat(run.code()).as(run.err()).isZero();
-            assertThat(run.out()).contains("the primary is " + at(replica));
+            assertThat(run.out()).contains("new primary     " + at(replica));
             assertThat(redis.primary(0)).isEqualTo(replica);
         }
     }

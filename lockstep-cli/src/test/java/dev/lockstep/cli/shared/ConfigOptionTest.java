@@ -80,23 +80,23 @@ class ConfigOptionTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            lisen: 1             | lisen is no option. Did you mean listen?
-            config: other.yaml   | config is no option
-            to: redis://b        | to is given twice
-            rate: [1, 2]         | rate has a list
-            rate: fast           | rate is wrong
+            lisen: 1             | lisen is not a known option. Did you mean listen?
+            config: other.yaml   | config is not a known option
+            to: redis://b        | to is specified twice
+            rate: [1, 2]         | rate takes a single value
+            rate: fast           | rate has an invalid value
             rate:                | rate has no value
-            log: s3cret          | log is a switch
+            log: s3cret          | log must be true or false
             include: {a: s3cret} | include has a nested value
-            include: a: s3cret   | this is not one YAML document
-            listen:9641          | this is not one YAML document
-            existing: no         | existing is wrong: expected one of [REPLACE, FAIL, WIPE, KEEP]
-            verify-rate: 1e3     | verify-rate is wrong: '1e3' is not a whole number
-            databases: [0, x]    | databases is wrong: 'x' is not a whole number
-            exclude: a:*, b:*    | exclude seems to have several values in one
-            exclude: a:*,b:*     | exclude seems to have several values in one
-            exclude: [a:* b:*]   | exclude seems to have several values in one
-            databases: 0、1      | databases is wrong
+            include: a: s3cret   | invalid YAML
+            listen:9641          | invalid YAML
+            existing: no         | existing has an invalid value: expected one of [REPLACE, FAIL, WIPE, KEEP]
+            verify-rate: 1e3     | verify-rate has an invalid value: '1e3' is not a whole number
+            databases: [0, x]    | databases has an invalid value: 'x' is not a whole number
+            exclude: a:*, b:*    | exclude appears to contain several values
+            exclude: a:*,b:*     | exclude appears to contain several values
+            exclude: [a:* b:*]   | exclude appears to contain several values
+            databases: 0、1      | databases has an invalid value
             exclude: “a:*”       | exclude begins with a typographic quote
             exclude: "\\xff*"     | exclude has \\x in double quotes
             """)
@@ -112,7 +112,7 @@ class ConfigOptionTest {
     void linesThatAreNoListAreNotTakenForOnePattern(String lines) throws IOException {
         assertThat(Run.of("sync", "--config", file(PAIR + "exclude:" + lines + "\n"))
                         .err())
-                .contains("line 3: exclude seems to have several values in one");
+                .contains("line 3: exclude appears to contain several values");
     }
 
     @ParameterizedTest
@@ -132,9 +132,9 @@ class ConfigOptionTest {
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
             deployments: [shop: redis://:s3cret@a] | in a list such as ['NAME=URI']
-            backup: {nightly: s3cret}              | in a list such as ['NAME=FOLDER']
-            copy: ['s3cret'，'b']                  | Line 1 has the full-width sign ，
-            listen：9640                           | Line 1 has the full-width sign ：
+            backup: {nightly: s3cret}              | in a list such as ['NAME=DIR']
+            copy: ['s3cret'，'b']                  | Line 1 contains the full-width character ，
+            listen：9640                           | Line 1 contains the full-width character ：
             """)
     void aMistakeInTheFileOfWatchGetsTheRightForm(String line, String message) throws IOException {
         Run run = Run.of("watch", "--config", file(line + "\n"));
@@ -144,7 +144,7 @@ class ConfigOptionTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            exclude | a:*，b:*     | line 3: exclude has a full-width comma
+            exclude | a:*，b:*     | line 3: exclude contains a full-width comma
             spool   | $STATE/spool | only a shell expands $STATE
             spool   | ~other/spool | only a shell expands ~other
             """)
@@ -200,11 +200,11 @@ class ConfigOptionTest {
 
     @Test
     void aFileThatIsMissingOrEmptyOrNotTheOnlyOneIsRefused() throws IOException {
-        assertThat(Run.of("sync", "--config", temp + "/none").err()).contains("there is no such file");
+        assertThat(Run.of("sync", "--config", temp + "/none").err()).contains("none: no such file");
         assertThat(Run.of("sync", "--config", file("# nothing\n")).err()).contains("is empty");
         assertThat(Run.of("sync", "--config", file(PAIR), "--config", file(PAIR))
                         .err())
-                .contains("given twice");
+                .contains("specified only once");
     }
 
     private String fileIn(String manifest) throws IOException {

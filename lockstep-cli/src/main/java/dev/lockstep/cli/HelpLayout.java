@@ -1,0 +1,104 @@
+package dev.lockstep.cli;
+
+import static picocli.CommandLine.Model.UsageMessageSpec.SECTION_KEY_COMMAND_LIST;
+import static picocli.CommandLine.Model.UsageMessageSpec.SECTION_KEY_DESCRIPTION;
+import static picocli.CommandLine.Model.UsageMessageSpec.SECTION_KEY_FOOTER;
+import static picocli.CommandLine.Model.UsageMessageSpec.SECTION_KEY_OPTION_LIST;
+import static picocli.CommandLine.Model.UsageMessageSpec.SECTION_KEY_PARAMETER_LIST;
+import static picocli.CommandLine.Model.UsageMessageSpec.SECTION_KEY_SYNOPSIS;
+import static picocli.CommandLine.Model.UsageMessageSpec.SECTION_KEY_SYNOPSIS_HEADING;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import picocli.CommandLine;
+import picocli.CommandLine.Help;
+import picocli.CommandLine.Help.Column;
+import picocli.CommandLine.Help.TextTable;
+import picocli.CommandLine.IHelpSectionRenderer;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+
+/** Prints the commands and options of the help under the headings of {@link HelpGroup}. It does not affect parsing. */
+final class HelpLayout {
+    private static final int COMMAND_COLUMN_WIDTH = 12;
+
+    private HelpLayout() {}
+
+    /** Applies to the command and to the subcommands that it already has. */
+    static void install(CommandLine commandLine) {
+        Map<String, IHelpSectionRenderer> sections = new HashMap<>(commandLine.getHelpSectionMap());
+        sections.put(SECTION_KEY_PARAMETER_LIST, help -> section("Arguments", help.parameterList()));
+        sections.put(SECTION_KEY_COMMAND_LIST, HelpLayout::commands);
+        sections.put(SECTION_KEY_OPTION_LIST, HelpLayout::options);
+        sections.put(SECTION_KEY_FOOTER, HelpLayout::footer);
+        commandLine.setHelpSectionMap(sections);
+        commandLine.setHelpSectionKeys(List.of(
+                SECTION_KEY_SYNOPSIS_HEADING,
+                SECTION_KEY_SYNOPSIS,
+                SECTION_KEY_DESCRIPTION,
+                SECTION_KEY_PARAMETER_LIST,
+                SECTION_KEY_COMMAND_LIST,
+                SECTION_KEY_OPTION_LIST,
+                SECTION_KEY_FOOTER));
+    }
+
+    private static String section(String heading, String body) {
+        return body.isBlank() ? "" : String.format("%n%s:%n%s", heading, body);
+    }
+
+    private static String commands(Help help) {
+        CommandSpec parent = help.commandSpec();
+        StringBuilder text = new StringBuilder();
+        for (HelpGroup group : HelpGroup.ofCommands()) {
+            TextTable table = TextTable.forColumns(
+                    help.colorScheme(),
+                    new Column(COMMAND_COLUMN_WIDTH, 2, Column.Overflow.SPAN),
+                    new Column(parent.usageMessage().width() - COMMAND_COLUMN_WIDTH, 2, Column.Overflow.WRAP));
+            for (String name : group.names()) {
+                CommandLine command = parent.subcommands().get(name);
+                if (command != null) {
+                    String[] description =
+                            command.getCommandSpec().usageMessage().description();
+                    table.addRowValues(name, ManPages.summary(description) + ".");
+                }
+            }
+            text.append(section(group.heading(), table.toString()));
+        }
+        return text.toString();
+    }
+
+    private static String options(Help help) {
+        List<OptionSpec> remaining = new ArrayList<>(help.commandSpec().options());
+        remaining.removeIf(OptionSpec::hidden);
+        StringBuilder text = new StringBuilder();
+        for (HelpGroup group : HelpGroup.ofOptions(help.commandSpec().name())) {
+            text.append(section(
+                    group.heading(),
+                    optionList(help, remaining.stream().filter(group::contains).toList())));
+            remaining.removeIf(group::contains);
+        }
+        return text + section("Other options", optionList(help, remaining));
+    }
+
+    private static String optionList(Help help, List<OptionSpec> options) {
+        return help.optionListExcludingGroups(
+                options, help.createDefaultLayout(), help.createDefaultOptionSort(), help.parameterLabelRenderer());
+    }
+
+    /** Wraps the prose but not the examples, which a long path to the command would break in the middle of a URI. */
+    private static String footer(Help help) {
+        CommandSpec command = help.commandSpec();
+        String program = command.root().name() + " ";
+        StringBuilder text = new StringBuilder();
+        for (String line : command.usageMessage().footer()) {
+            if (line.startsWith("  ") && line.contains(program)) {
+                text.append(line).append(System.lineSeparator());
+            } else {
+                Help.join(help.ansi(), command.usageMessage().width(), false, new String[] {line}, text);
+            }
+        }
+        return text.toString();
+    }
+}
