@@ -78,6 +78,7 @@ public record BackupReport(
      * The facts of a folder that is a backup.
      *
      * @param damage a sentence for each file that is missing or changed
+     * @param damageMessages the same sentences, for translation
      */
     public record Content(
             String deployment,
@@ -85,7 +86,13 @@ public record BackupReport(
             @Nullable Instant latest,
             long bytes,
             int gaps,
-            List<String> damage) {}
+            List<String> damage, List<Message> damageMessages) {
+
+        /** With sentences that cannot be translated. */
+        public Content(String deployment, @Nullable Instant oldest, @Nullable Instant latest, long bytes, int gaps, List<String> damage) {
+            this(deployment, oldest, latest, bytes, gaps, damage, damage.stream().map(Message::verbatim).toList());
+        }
+    }
 
     /** A copy with these findings instead. */
     public BackupReport withFindings(List<Finding> others) {
@@ -153,7 +160,7 @@ Message.of("doctor.backup.upload.risk"),
             findings.add(finding(
                     "backup-damaged",
                     folder,
-                    others == 0 ? Message.verbatim(content.damage.get(0)) : Message.of("doctor.backup.damaged.more", content.damage.get(0), others),
+                    others == 0 ? content.damageMessages.get(0) : Message.of("doctor.backup.damaged.more", content.damageMessages.get(0), others),
                     Message.of("doctor.backup.damaged.risk"),
                     FixText.of(Message.of("doctor.backup.damaged.fix")).addCommands("lockstep verify " + RedisCli.quoted(folder)).toMessage()));
         }

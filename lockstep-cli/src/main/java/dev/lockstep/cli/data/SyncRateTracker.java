@@ -1,5 +1,7 @@
 package dev.lockstep.cli.data;
 
+import dev.lockstep.topology.Message.Separator;
+import dev.lockstep.topology.Message;
 import dev.lockstep.cli.data.SyncFacts.ShardFacts;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncProgress;
@@ -82,6 +84,12 @@ final class SyncRateTracker {
         // lag.
         boolean endIsKnown = phase == SyncProgress.Phase.FULL_COPY
                 && shards.stream().allMatch(shard -> shard.secondsLeft() != null || shard.lagBytes() != null);
+        // The problem of the first shard that is held up, if any.
+        Message problem = current.lanes().stream()
+                .filter(SyncProgress.Lane::isHindered)
+                .map(shard -> Message.join(Separator.COLON, Message.verbatim(shards.size() > 1 ? shard.shard() : ""), shard.problemMessage()))
+                .findFirst()
+                .orElse(null);
         return new CopyState(
                 1,
                 from,
@@ -92,14 +100,10 @@ final class SyncRateTracker {
                 endIsKnown ? aggregate(shards, ShardFacts::secondsLeft, Math::max) : null,
                 streaming ? aggregate(shards, ShardFacts::lagBytes, Long::sum) : null,
                 streaming ? aggregate(shards, ShardFacts::lagMillis, Math::max) : null,
-                // The problem of the first shard that is held up, if any.
-                current.lanes().stream()
-                        .filter(SyncProgress.Lane::isHindered)
-                        .map(shard -> (shards.size() > 1 ? shard.shard() + ": " : "") + shard.problem())
-                        .findFirst()
-                        .orElse(null),
+                problem == null ? null : problem.toString(),
                 comparison,
-                member);
+                member,
+                problem);
     }
 
     private @Nullable Long commandsPerSecond(SyncProgress.Lane progress, Duration elapsed) {

@@ -1,5 +1,6 @@
 package dev.lockstep.cli.operate;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.sync.BackupListing;
 import dev.lockstep.sync.BackupState;
@@ -37,7 +38,7 @@ final class BackupAgeOption {
                             BackupState.staleReason(folder).map(report::asStale).orElse(report))
                     .orElseGet(() -> BackupReport.absent(name));
         } catch (SyncException e) {
-            return BackupReport.unreadable(name, String.valueOf(e.getMessage()));
+            return BackupReport.unreadable(name, Message.from(e));
         }
     }
 
@@ -48,7 +49,7 @@ final class BackupAgeOption {
                 state.latest().orElse(null),
                 state.bytes(),
                 state.gaps().size(),
-                state.damage());
+                state.damage(), state.damageMessages());
     }
 
     /** Converts the state of the backup's upload. {@code reaches} is the time up to which the uploaded copy is complete. */

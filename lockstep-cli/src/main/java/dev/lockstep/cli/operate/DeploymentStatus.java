@@ -122,13 +122,15 @@ record DeploymentStatus(
      * @param shard the affected shard; null for none or several
      * @param server the affected server; null for none or several
      * @param text a description that makes sense without the other fields
+     * @param awaitsFailover whether it is only a consequence of an outage that a failover is about to end
+     * @param advice the first line of the fix
+     * @param failoverExpected whether that advice is to wait
      */
     record FindingStatus(
             String severity,
             String kind,
             @Nullable String shard,
-            @Nullable String server,
-            String text) {
+            @Nullable String server, String text, boolean awaitsFailover, @JsonIgnore String advice, @JsonIgnore boolean failoverExpected) {
 
         boolean isError() {
             return severity.equals(lowerCase(Severity.ERROR));
@@ -174,7 +176,7 @@ record DeploymentStatus(
 
     private static FindingStatus finding(Finding finding) {
         return new FindingStatus(
-                lowerCase(finding.severity()), finding.code(), finding.shard(), finding.server(), finding.seen());
+                lowerCase(finding.severity()), finding.code(), finding.shard(), finding.server(), finding.seen(), finding.awaitsFailover(), finding.fixSummary(), finding.failoverExpected());
     }
 
     private static String lowerCase(Severity severity) {

@@ -1,5 +1,8 @@
 package dev.lockstep.cli.operate;
 
+import org.jspecify.annotations.Nullable;
+import java.util.stream.Collectors;
+import dev.lockstep.doctor.Finding;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.DeploymentConverter;
@@ -28,46 +31,65 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "doctor",
         description = {
-            "Looks for what will lose data, serve old data, or keep a failover from succeeding.",
-            "It reads only, and takes a few seconds. Each finding says what was seen, why it matters,"
-                    + " and how to fix it."
+            "Check for problems that could lose data, serve stale data or block a failover.",
+            "Read-only; takes a few seconds. Each finding shows the problem, the risk and the fix."
         },
         footer = {
             "",
-            "A user of the data nodes needs these permissions for all checks:",
+            "To run all checks, the user of the data nodes needs these ACL permissions:",
             "  " + Doctor.RIGHTS,
-            "The doctor lists a check as not checked if the user lacks its permission.",
+            "Checks that lack a permission are skipped and listed.",
             "",
-            "Exit code 3: there is a finding as bad as --fail-on says. Exit code 4: no server of a deployment answers.",
-            "For the forms of a URI see: ${ROOT-COMMAND-NAME} status --help",
+            "Exits with 3 if a finding reaches --fail-on, and with 4 if no server of a deployment responds.",
+            "For the URI syntax, see: ${ROOT-COMMAND-NAME} status --help",
             "",
             "Examples:",
             "  ${ROOT-COMMAND-NAME} doctor 'redis-sentinel://127.0.0.1:26379#mymaster'",
-            "  ${ROOT-COMMAND-NAME} doctor --fail-on warn redis-cluster://127.0.0.1:7000"
+            "  ${ROOT-COMMAND-NAME} doctor --explain empty-restart",
+            "  ${ROOT-COMMAND-NAME} doctor --fix-script 127.0.0.1:6379 > fix.sh"
         })
 public final class DoctorCommand implements Callable<Integer> {
 
+    private enum Format {
+        AUTO,
+        SHORT,
+        LONG
+    }
+
     @Parameters(
             paramLabel = "[NAME=]URI",
-            arity = "1..*",
-            description = "The deployments, best in quotes.",
+            arity = "0..*",
+            description = "The deployments to check. Quote each URI.",
             converter = NamedDeployment.Converter.class)
-    @SuppressWarnings("NullAway.Init") // picocli sets it
-    private List<NamedDeployment> deployments;
+    private List<NamedDeployment> deployments = new ArrayList<>();
+
+    @Option(
+            names = "--explain",
+            paramLabel = "CODE",
+            description = "Explain a check. With a URI, also show its findings in full.")
+    private @Nullable String explain;
+
+    @Option(names = "--fix-script", description = "Print the fixes as a shell script. Risky commands are commented out.")
+    private boolean fixScript;
+
+    @Option(
+            names = "--format",
+            paramLabel = "FORMAT",
+            description = "Report format: short, long (with commands, safe to paste into a shell) or auto. Default: auto (short on a"
+                    + " terminal).")
+    private Format format = Format.AUTO;
 
     @Option(
             names = "--fail-on",
             paramLabel = "LEVEL",
-            description = "End with exit code 3 if a finding has at least this severity: note, warn or error. Default:"
-                    + " error.",
+            description = "Exit with 3 if a finding has at least this severity: note, warn or error. Default: error.",
             order = 1)
     private Severity failOn = Severity.ERROR;
 
     @Option(
             names = "--backup",
-            paramLabel = "FOLDER",
-            description =
-                    "Also show the last sound moment of this backup, and warn if it is old or there is none. May be repeated.",
+            paramLabel = "DIR",
+            description = "Also check that this backup has a recent restore point. Repeatable.",
             order = 5)
     private List<Path> backupFolders = new ArrayList<>();
 
@@ -83,6 +105,23 @@ public final class DoctorCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
+        List<String> forms = Stream.of("--json", "--explain", "--fix-script", "--format").filter(common::isGiven).toList();
+        if (forms.size() > 1) {
+            throw common.usageError(String.join(" and ", forms) + " cannot be combined");
+        }
+        if (explain != null && Doctor.explain(explain).isEmpty()) {
+            throw common.usageError("Unknown code for --explain. Expected one of: "
+                    + Stream.concat(Doctor.codes().stream(), BackupReport.CODES.stream()).sorted().collect(Collectors.joining(", ")));
+        }
+        if (deployments.isEmpty()) {
+            if (explain == null) {
+                throw common.usageError("Missing required parameter: '[NAME=]URI'");
+            }
+            if (backupFolders.isEmpty()) {
+                output.lines(explained(explain, List.of()).lines());
+                return ExitCode.OK.code();
+            }
+        }
         List<String> names = Stream.concat(
                         deployments.stream().map(NamedDeployment::name),
                         backupFolders.stream().map(Path::toString))
@@ -94,31 +133,63 @@ public final class DoctorCommand implements Callable<Integer> {
     }
 
     private ExitCode run(Output output, AcceptedFindings accepted) {
+        boolean isShort = format == Format.AUTO ? Output.isTerminal(1) : format == Format.SHORT;
+        boolean isLong = !isShort && !output.isJson() && !fixScript && explain == null;
         List<Report> reports = new ArrayList<>();
         for (NamedDeployment each : deployments) {
             Report report = accepted.filter(each.name, Doctor.examine(each.deployment));
             reports.add(report);
-            if (!output.isJson()) {
+            if (isLong) {
                 output.lines(DoctorText.lines(report));
             }
         }
         List<BackupReport> backups = backupFolders.stream()
                 .map(folder -> accepted.filter(folder.toString(), backupAge.examine(folder)))
                 .toList();
+        List<Finding> findings = Stream.concat(reports.stream().map(Report::findings), backups.stream().map(BackupReport::findings))
+                .flatMap(List::stream)
+                .toList();
         output.result(new Facts(1, reports, backups, accepted.accepted()), stdout -> {
-            backups.forEach(backup -> stdout.lines(DoctorText.lines(backup)));
-            stdout.lines(accepted.lines());
+            if (isLong) {
+                backups.forEach(backup -> stdout.lines(DoctorText.lines(backup)));
+                stdout.lines(accepted.lines());
+            } else if (fixScript) {
+                FixScript.header().forEach(stdout::line);
+                reports.forEach(report -> FixScript.lines(report.deployment(), report.findings()).forEach(stdout::line));
+                backups.forEach(backup -> FixScript.lines(backup.summary(), backup.findings()).forEach(stdout::line));
+            } else if (explain != null) {
+                stdout.lines(explainedWithFindings(explain, reports, findings, accepted).lines());
+            } else {
+                DoctorSummary summary = new DoctorSummary(Output.terminalColumns());
+                reports.forEach(summary::add);
+                backups.forEach(summary::add);
+                summary.addAccepted(accepted.accepted());
+                stdout.lines((findings.isEmpty() ? summary : summary.addHint()).lines());
+            }
         });
         // servers() counts the servers that answered.
         if (reports.stream().anyMatch(report -> report.servers() == 0)) {
             return ExitCode.CANNOT_CONNECT;
         }
-        return Stream.concat(
-                                reports.stream().map(Report::findings),
-                                backups.stream().map(BackupReport::findings))
-                        .anyMatch(failOn::isReached)
-                ? ExitCode.FINDINGS
-                : ExitCode.OK;
+        return failOn.isReached(findings) ? ExitCode.FINDINGS : ExitCode.OK;
+    }
+
+    private static DoctorSummary explained(String code, List<Finding> findings) {
+        return new DoctorSummary(Output.terminalColumns()).addExplanation(code, Doctor.explain(code).orElseThrow(), findings);
+    }
+
+    private static DoctorSummary explainedWithFindings(String code, List<Report> reports, List<Finding> findings, AcceptedFindings accepted) {
+        List<Finding> matching = Stream.concat(findings.stream(), accepted.accepted().stream().map(AcceptedFindings.Entry::finding))
+                .filter(finding -> finding.code().equals(code))
+                .toList();
+        List<String> skipped = reports.stream()
+                .flatMap(report -> report.servers() == 0
+                        ? Stream.of("Not checked: no server of " + report.deployment() + " responded")
+                        : report.notChecked().stream().filter(rule -> rule.code().equals(code)).map(rule -> "Not checked on " + rule.where() + ": " + rule.why()))
+                .toList();
+        DoctorSummary summary = explained(code, matching);
+        skipped.forEach(summary::addNote);
+        return matching.isEmpty() && skipped.isEmpty() ? summary.addNote("This check found no problem.") : summary;
     }
 
     private record Facts(

@@ -6,6 +6,7 @@ import static org.jline.utils.AttributedStyle.DEFAULT;
 import static org.jline.utils.AttributedStyle.RED;
 import static org.jline.utils.AttributedStyle.YELLOW;
 
+import dev.lockstep.cli.shared.Plural;
 import dev.lockstep.cli.shared.Table;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Finding;
@@ -25,7 +26,7 @@ import org.jline.utils.AttributedStringBuilder;
 import org.jline.utils.AttributedStyle;
 
 /**
- * Formats the report of {@code lockstep doctor}, so that pasting the whole report into a shell runs only its suggested fixes.
+ * Formats the long report of {@code lockstep doctor}, so that pasting the whole report into a shell runs only its suggested fixes.
  * {@code ShellText.inert} quotes text that a shell would act on, {@code remark} also prefixes the no-op command {@code :}, and
  * {@code pastable} turns a line into a remark unless it is a command.
  */
@@ -38,8 +39,7 @@ final class DoctorText {
     static List<AttributedString> lines(Report report) {
         List<AttributedString> lines = new ArrayList<>();
         lines.add(Table.styled(ShellText.inert(report.deployment()), BOLD));
-        lines.add(new AttributedString(report.servers() + " servers answered: " + count(report, Severity.ERROR, "error")
-                + ", " + count(report, Severity.WARN, "warning") + ", " + count(report, Severity.NOTE, "note")));
+        lines.add(new AttributedString(totals(report.servers(), report.findings())));
         appendFindings(report.findings(), lines);
         lines.addAll(limitations(report.notChecked(), report.unkeptPromises()));
         lines.add(AttributedString.EMPTY);
@@ -71,14 +71,16 @@ final class DoctorText {
         }
     }
 
-    private static String count(Report report, Severity severity, String name) {
-        long number = report.findings().stream()
-                .filter(finding -> finding.severity() == severity)
-                .count();
-        return number + " " + name + (number == 1 ? "" : "s");
+    static String totals(int servers, List<Finding> findings) {
+        return Plural.of(servers, "server") + " answered: " + count(findings, Severity.ERROR, "error") + ", "
+                + count(findings, Severity.WARN, "warning") + ", " + count(findings, Severity.NOTE, "note");
     }
 
-    private static AttributedStyle style(Severity severity) {
+    private static String count(List<Finding> findings, Severity severity, String noun) {
+        return Plural.of(findings.stream().filter(finding -> finding.severity() == severity).count(), noun);
+    }
+
+    static AttributedStyle style(Severity severity) {
         return switch (severity) {
             case ERROR -> DEFAULT.foreground(RED);
             case WARN -> DEFAULT.foreground(YELLOW);

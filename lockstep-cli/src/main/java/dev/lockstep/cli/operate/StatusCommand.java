@@ -24,25 +24,24 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "status",
         description = {
-            "Shows the primaries, how far behind each replica is, what the sentinels say, and what is wrong.",
-            "For a Redis Cluster it also shows which slots each primary has."
+            "Show the primaries, replication lag, sentinels and current problems.",
+            "For a Redis Cluster, also show the slots of each primary."
         },
         footer = {
             "",
-            "The URI of a deployment is one of these:",
+            "URI syntax:",
+            "  host:6379",
             "  redis://host:6379",
             "  redis-sentinel://host:26379,host:26379#mymaster",
             "  redis-cluster://host:7000,host:7001",
-            "For TLS write rediss instead of redis. If only the sentinels or only the data nodes use"
-                    + " TLS, add sentinelTls=yes or sentinelTls=no as below. You can also write valkey instead of"
-                    + " redis.",
+            "For TLS, use rediss instead of redis. If only the sentinels or only the data nodes use TLS, add the parameter"
+                    + " sentinelTls=yes or sentinelTls=no. valkey is an alias for redis.",
             "",
-            "If the servers name each other by addresses that you cannot reach, translate these, with a comma before"
-                    + " each further pair:",
+            "If the servers announce addresses that you cannot reach, map them with comma-separated pairs:",
             "  redis-cluster://host:7000?addressTranslation=10.0.0.5:6379=localhost:7001",
             "",
-            "Other users can see a password in the URI in the process list. Set REDISCLI_AUTH (for sentinels"
-                    + " REDIS_SENTINEL_PASSWORD) instead, or name a file that has it:",
+            "A password in the URI is visible in the process list. Set REDISCLI_AUTH (REDIS_SENTINEL_PASSWORD for"
+                    + " sentinels) instead, or use password files:",
             "  redis-sentinel://host?passwordFile=FILE&sentinelPasswordFile=FILE#mymaster",
             "",
             "Examples:",
@@ -51,7 +50,7 @@ import picocli.CommandLine.Parameters;
         })
 public final class StatusCommand implements Callable<Integer> {
 
-    @Parameters(paramLabel = "URI", description = "The deployment, best in quotes.")
+    @Parameters(paramLabel = "URI", description = "The deployment. Quote the URI.")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Deployment deployment;
 
@@ -59,7 +58,7 @@ public final class StatusCommand implements Callable<Integer> {
             names = {"-w", "--watch"},
             arity = "0..1",
             paramLabel = "TIME",
-            description = "Repeat until Ctrl-C, every second or at the given interval, such as 500ms.",
+            description = "Refresh until Ctrl-C, at this interval. Default: 1s.",
             parameterConsumer = DurationConverter.OptionalValueConsumer.class,
             order = 1)
     private @Nullable Duration watchInterval;
@@ -67,16 +66,15 @@ public final class StatusCommand implements Callable<Integer> {
     @Option(
             names = "--fail-on",
             paramLabel = "LEVEL",
-            description = "For monitoring: end with exit code 3 if something is wrong. With error, only if"
-                    + " calls fail or no failover is possible; with warn also for smaller faults, such as"
-                    + " a dead replica.",
+            description = "Exit with 3 if a problem has at least this severity: error (commands fail, or no failover is possible) or warn"
+ + " (such as a replica that is down).",
             order = 3)
     private @Nullable Severity failOn;
 
     @Option(
             names = "--backup",
-            paramLabel = "FOLDER",
-            description = "Also show the last sound moment of this backup, and warn if it is old or there is none.",
+            paramLabel = "DIR",
+            description = "Also check that this backup has a recent restore point.",
             order = 5)
     private @Nullable Path backup;
 
@@ -91,7 +89,10 @@ public final class StatusCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         Output output = common.output();
         if (watchInterval != null && failOn != null) {
-            throw common.usageError("--fail-on does not go with --watch, which has no end; leave out one of them");
+            throw common.usageError("--fail-on and --watch cannot be combined");
+        }
+        if (watchInterval != null) {
+            common.warnIfPasswordIsVisible(output, "REDISCLI_AUTH");
         }
         return StopSignal.run(watchInterval == null ? ExitCode.INTERRUPTED : ExitCode.OK, () -> run(output));
     }

@@ -41,9 +41,15 @@ final class StatusText {
         if (status.backup() != null) {
             lines.add(new AttributedString(ShellText.inert(status.backup().summary())));
         }
-        status.findings().forEach(finding -> lines.add(text(finding)));
-        if (!status.findings().isEmpty()) {
-            lines.add(new AttributedString("What to do about it: see lockstep doctor"));
+        List<FindingStatus> findings = status.findings().stream().filter(finding -> !finding.awaitsFailover()).toList();
+        for (FindingStatus finding : findings) {
+            lines.add(text(finding));
+            if (finding.kind().equals("no-primary")) {
+                lines.add(new AttributedString("  " + ShellText.inert(finding.advice())));
+            }
+        }
+        if (!findings.stream().allMatch(FindingStatus::failoverExpected)) {
+            lines.add(new AttributedString("For risks and fixes, run lockstep doctor"));
         }
         status.notes().forEach(note -> lines.add(new AttributedString("NOTE: " + ShellText.inert(note.text()))));
         lines.add(AttributedString.EMPTY);
@@ -125,7 +131,7 @@ final class StatusText {
         }
         return node.role() == null || expectedRole.equals(node.role())
                 ? Table.styled("up", DEFAULT.foreground(GREEN))
-                : Table.styled("says " + node.role(), DEFAULT.foreground(YELLOW));
+                : Table.styled("reports " + node.role(), DEFAULT.foreground(YELLOW));
     }
 
     private static AttributedString unreachableState(boolean polled) {
@@ -141,7 +147,7 @@ final class StatusText {
     }
 
     private static Table sentinels(List<SentinelStatus> sentinels) {
-        Table table = new Table("SENTINEL", "STATE", "NAMES", ">EPOCH", ">REPLICAS", ">OTHERS", "FLAGS");
+        Table table = new Table("SENTINEL", "STATE", "PRIMARY", ">EPOCH", ">REPLICAS", ">PEERS", "FLAGS");
         for (SentinelStatus sentinel : sentinels) {
             boolean isFlagged = !sentinel.flags().equals("master");
             table.row(

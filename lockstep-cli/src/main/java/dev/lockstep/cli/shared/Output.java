@@ -1,5 +1,8 @@
 package dev.lockstep.cli.shared;
 
+import dev.lockstep.topology.Message;
+import dev.lockstep.doctor.Finding;
+import com.fasterxml.jackson.annotation.JsonIgnoreType;
 import java.io.PrintWriter;
 import java.util.Arrays;
 import java.util.List;
@@ -30,6 +33,11 @@ public final class Output {
     public static boolean isTerminal(int descriptor) {
         return Arrays.asList(System.getProperty("lockstep.terminals", "").split(",", -1))
                 .contains(String.valueOf(descriptor));
+    }
+
+    /** The width of the terminal, which the launcher passes; 0 if unknown. */
+    public static int terminalColumns() {
+        return Integer.getInteger("lockstep.columns", 0);
     }
 
     /** The command's name as the user typed it, so that printed examples work as they are. The launcher passes it. */
@@ -100,6 +108,12 @@ public final class Output {
     private static final class Json {
         static final JsonMapper MAPPER = JsonMapper.builder()
                 .disable(MapperFeature.SORT_PROPERTIES_ALPHABETICALLY)
+                .addMixIn(Message.class, Omitted.class)
+                .addMixIn(Finding.Text.class, Omitted.class)
                 .build();
+
+        /** The output has the English of a text, and not its translatable twin. */
+        @JsonIgnoreType
+        private interface Omitted {}
     }
 }

@@ -1,0 +1,186 @@
+package dev.lockstep.cli.operate;
+
+import static org.jline.utils.AttributedStyle.BOLD;
+import static org.jline.utils.AttributedStyle.DEFAULT;
+
+import dev.lockstep.cli.shared.Plural;
+import dev.lockstep.doctor.BackupReport;
+import dev.lockstep.doctor.Finding;
+import dev.lockstep.doctor.NotChecked;
+import dev.lockstep.doctor.Promises;
+import dev.lockstep.doctor.Report;
+import dev.lockstep.topology.ShellText;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.jline.utils.AttributedString;
+import org.jline.utils.AttributedStringBuilder;
+import org.jline.utils.AttributedStyle;
+
+/**
+ * Formats the short report of {@code lockstep doctor}, and its {@code --explain}. Every line begins with {@code |}, which is a syntax error
+ * in any shell. So pasting it runs nothing, and the text needs no quotes.
+ */
+final class DoctorSummary {
+
+    private static final int MAX_COLUMNS = 100;
+    private static final int MIN_COLUMNS = 40;
+    private static final int MAX_PROBLEMS = 3;
+    private static final String GUTTER = "| ";
+    private static final String INDENT = "  ";
+
+    private final int columns;
+    private final List<AttributedString> lines = new ArrayList<>();
+
+    /** @param terminalColumns the terminal's width; 0 if unknown */
+    DoctorSummary(int terminalColumns) {
+        columns = terminalColumns <= 0 ? MAX_COLUMNS : Math.max(MIN_COLUMNS, Math.min(MAX_COLUMNS, terminalColumns));
+    }
+
+    List<AttributedString> lines() {
+        return List.copyOf(lines);
+    }
+
+    DoctorSummary add(Report report) {
+        List<Finding> findings =
+                report.findings().stream().filter(finding -> !finding.awaitsFailover()).toList();
+        blankLine();
+        paragraph("", report.deployment(), BOLD, "  " + DoctorText.totals(report.servers(), findings));
+        addGrouped(findings);
+        addNotChecked(report.notChecked());
+        Promises.describe(report.unkeptPromises()).forEach(text -> blankLine().text("", text));
+        return this;
+    }
+
+    DoctorSummary add(BackupReport backup) {
+        blankLine().paragraph("", backup.summary(), BOLD, "");
+        addGrouped(backup.findings());
+        return this;
+    }
+
+    DoctorSummary addAccepted(List<AcceptedFindings.Entry> accepted) {
+        if (!accepted.isEmpty()) {
+            String codes = accepted.stream().map(each -> each.finding().code()).distinct().collect(Collectors.joining(", "));
+            blankLine().text("", "Accepted: " + codes);
+        }
+        return this;
+    }
+
+    DoctorSummary addHint() {
+        return blankLine().text("", "Add --explain CODE for details, or --fix-script for the commands.");
+    }
+
+    /** Adds the description of a check, and its findings in full. */
+    DoctorSummary addExplanation(String code, String explanation, List<Finding> findings) {
+        paragraph("", code, BOLD, "");
+        paragraph(INDENT, INDENT, "", DEFAULT, explanation);
+        for (Finding finding : findings) {
+            blankLine().heading(finding);
+            text(INDENT, "Risk: " + finding.matters());
+            text(INDENT, "Fix: " + finding.fixSummary());
+            finding.cure().lines().skip(1).forEach(this::step);
+        }
+        return this;
+    }
+
+    DoctorSummary addNote(String note) {
+        return blankLine().text("", note);
+    }
+
+    /** Commands are not wrapped, so that they can be copied. */
+    private void step(String line) {
+        if (ShellText.isCommand(line) || ShellText.isDecision(line)) {
+            String command = ShellText.isCommand(line) ? line : "# " + ShellText.commandOf(line);
+            lines.add(new AttributedString(GUTTER + INDENT + INDENT + oneLine(command)));
+        } else {
+            text(INDENT, line);
+        }
+    }
+
+    /** Findings with the same risk and fix share these lines. */
+    private void addGrouped(List<Finding> findings) {
+        Map<List<Object>, List<Finding>> groups = findings.stream()
+                .collect(Collectors.groupingBy(
+                        each -> List.of(each.severity(), each.code(), each.matters(), each.fixSummary()),
+                        LinkedHashMap::new,
+                        Collectors.toList()));
+        for (List<Finding> group : groups.values()) {
+            Finding first = group.get(0);
+            blankLine().heading(first);
+            int shown = group.size() <= MAX_PROBLEMS ? group.size() : MAX_PROBLEMS - 1;
+            group.subList(1, shown).forEach(other -> text(INDENT, "Also: " + other.seen()));
+            if (shown < group.size()) {
+                text(INDENT, "Also: " + (group.size() - shown) + " more like this");
+            }
+            text(INDENT, "Risk: " + first.matters());
+            text(INDENT, "Fix: " + first.fixSummary());
+        }
+    }
+
+    /** One paragraph for each reason, since a permission is usually missing on all servers. */
+    private void addNotChecked(List<NotChecked> notChecked) {
+        Map<String, List<NotChecked>> byReason = notChecked.stream()
+                .collect(Collectors.groupingBy(NotChecked::why, LinkedHashMap::new, Collectors.toList()));
+        if (!byReason.isEmpty()) {
+            blankLine();
+        }
+        byReason.forEach((why, rules) -> {
+            List<String> servers = rules.stream().map(NotChecked::where).distinct().toList();
+            long checks = rules.stream().map(NotChecked::code).distinct().count();
+            String where = servers.size() == 1 ? servers.get(0) : Plural.of(servers.size(), "server");
+            text("", Plural.of(checks, "check") + " skipped on " + where + ": " + why);
+        });
+    }
+
+    private void heading(Finding finding) {
+        paragraph("", finding.severity() + " " + finding.code(), DoctorText.style(finding.severity()), ": " + finding.seen());
+    }
+
+    private DoctorSummary blankLine() {
+        if (!lines.isEmpty()) {
+            lines.add(new AttributedString(GUTTER.strip()));
+        }
+        return this;
+    }
+
+    private DoctorSummary text(String indent, String text) {
+        paragraph(indent, "", DEFAULT, text);
+        return this;
+    }
+
+    private void paragraph(String indent, String start, AttributedStyle startStyle, String rest) {
+        paragraph(indent, INDENT + INDENT, start, startStyle, rest);
+    }
+
+    /** Wraps at spaces. A word that is longer than a line stays whole. */
+    private void paragraph(String indent, String furtherIndent, String start, AttributedStyle startStyle, String rest) {
+        AttributedString text = new AttributedStringBuilder()
+                .append(oneLine(start), startStyle)
+                .append(oneLine(rest))
+                .toAttributedString();
+        String plain = text.toString();
+        String margin = GUTTER + indent;
+        for (int from = 0; from < plain.length(); ) {
+            int to = wordEnd(plain, from);
+            while (to < plain.length()
+                    && margin.length() + text.subSequence(from, wordEnd(plain, to + 1)).columnLength() <= columns) {
+                to = wordEnd(plain, to + 1);
+            }
+            lines.add(new AttributedStringBuilder().append(margin).append(text.subSequence(from, to)).toAttributedString());
+            margin = GUTTER + furtherIndent;
+            from = to + 1;
+        }
+    }
+
+    private static int wordEnd(String text, int from) {
+        int space = text.indexOf(' ', from);
+        return space < 0 ? text.length() : space;
+    }
+
+    /** A line break or a key such as Ctrl-U in a server's text would get past the gutter. */
+    static String oneLine(String text) {
+        return text.replaceAll("\\p{Cc}+", " ");
+    }
+}
