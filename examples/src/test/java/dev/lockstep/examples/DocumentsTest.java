@@ -359,7 +359,7 @@ class DocumentsTest {
     private static List<String> uriOptions() {
         String message = String.valueOf(catchThrowable(() -> Deployment.parse("redis://127.0.0.1?nosuch=1"))
                 .getMessage());
-        String known = message.substring(message.indexOf("known are ") + "known are ".length());
+        String known = message.substring(message.indexOf("valid options are ") + "valid options are ".length());
         List<String> options = List.of(known.split(", ", -1));
         assertThat(options).contains("timeout", "socketTimeout");
         return options;

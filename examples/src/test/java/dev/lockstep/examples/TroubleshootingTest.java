@@ -31,7 +31,7 @@ class TroubleshootingTest {
                 .map(TroubleshootingTest::strings)
                 .toList();
 
-        assertThat(messages).contains("No verified primary for", "An alarm was not delivered to");
+        assertThat(messages).contains("Cannot find a primary for", "An alarm was not delivered to");
         assertThat(messages)
                 .filteredOn(message -> sources.stream().noneMatch(source -> says(source, message)))
                 .as("messages that no source file has")

@@ -70,9 +70,9 @@ class EndpointCommandsIT {
                 LocalEndpoint.like(EndpointKind.ELASTICACHE).start(servers.primary())) {
             assertThat(calm("status", endpoint))
                     .containsPattern("replica +\\S+ +hidden +\\d+ B +\\d s ago")
-                    .contains("does not promise: reads from replicas");
+                    .contains("cannot provide: reads from replicas");
             assertThat(calm("doctor", endpoint))
-                    .contains("it does not offer CONFIG GET", "does not promise: reads from replicas")
+                    .contains("it does not offer CONFIG GET", "cannot provide: reads from replicas")
                     .containsPattern("says that it is in step \\(.*users-differ");
 
             JsonNode status = json(Run.of("status", "--json", endpoint.uri()));
@@ -103,7 +103,7 @@ class EndpointCommandsIT {
     void eachServiceIsUpAndSaysWhatItLacks(EndpointKind kind) {
         try (LocalEndpoint endpoint = LocalEndpoint.like(kind).start(servers.primary())) {
             for (String out : List.of(calm("status", endpoint), calm("doctor", endpoint))) {
-                assertThat(out).contains("Lockstep does not promise");
+                assertThat(out).contains("Lockstep cannot provide");
                 assertThat(out.contains("it does not show how it replicates")).isEqualTo(!WITH_HISTORY.contains(kind));
             }
         }

@@ -34,7 +34,7 @@ class ConnectLaterIT {
                                 .sync()
                                 .get("early"))
                         .isInstanceOf(NoPrimaryException.class)
-                        .hasMessageContaining("nothing listens there");
+                        .hasMessageContaining("connection refused");
                 server.restart();
                 assertThat(write.get(60, TimeUnit.SECONDS)).isEqualTo("OK");
                 assertThat(read.get(60, TimeUnit.SECONDS)).isEqualTo("1");

@@ -236,7 +236,7 @@ class EndpointsIT {
                 Lockstep cache = Lockstep.connect(endpoint.uri())) {
             assertThat(cache.primary().sync().set("key", "1")).isEqualTo("OK");
             assertThatThrownBy(() -> Lockstep.connect("redis://:wrong@" + endpoint))
-                    .hasMessageContaining("refuses the credentials");
+                    .hasMessageContaining("authentication failed");
         }
     }
 

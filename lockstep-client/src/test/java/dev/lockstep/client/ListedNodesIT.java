@@ -48,7 +48,7 @@ class ListedNodesIT {
             LocalServer other = redis.replicas().get(1);
             assertThatThrownBy(() -> connect(one, other))
                     .isInstanceOf(TopologyException.class)
-                    .hasMessageContaining("it is a replica");
+                    .hasMessageContaining("the server is a replica");
             try (Lockstep cache = connect(one, primary, other)) {
                 assertWritesOn(primary, cache);
 

@@ -340,7 +340,7 @@ class MovingAddressIT {
 
         await("the subscriber")
                 .until(() -> service.first.command("PUBLISH", "news", "1").equals(1L));
-        assertThat(log.lines()).noneMatch(line -> line.contains(":" + endpoint.port() + " leads to two primaries"));
+        assertThat(log.lines()).noneMatch(line -> line.contains(":" + endpoint.port() + " routes to two primaries"));
     }
 
     @Test

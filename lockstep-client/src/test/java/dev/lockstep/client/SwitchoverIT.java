@@ -70,7 +70,7 @@ class SwitchoverIT {
             old.command("ACL", "SETUSER", "default", ">only-here");
             assertThatThrownBy(() -> cache.switchover(at(replica).toString()))
                     .isInstanceOf(SwitchoverException.class)
-                    .hasMessageContainingAll("it is connected now", "acceptDifferences");
+                    .hasMessageContainingAll("the user is currently connected", "acceptDifferences");
             Switchover done = cache.switchover(at(replica).toString(), true);
             load.awaitCalls(500);
 

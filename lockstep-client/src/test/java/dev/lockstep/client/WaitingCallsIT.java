@@ -256,7 +256,7 @@ class WaitingCallsIT {
             assertThatThrownBy(() -> Lockstep.builder(deployment).connect().close())
                     .hasMessageContaining("server 127.0.0.1:" + dead.port())
                     .hasMessageNotContainingAny(
-                            "no primary of the cluster answers", "not verified", "Check the addresses");
+                            "no primary of the cluster is reachable", "not yet confirmed", "Check that the addresses");
         }
     }
 }

@@ -122,7 +122,7 @@ class DecisionsIT extends InEachSetUp {
 
             assertThat(awaitFinding(uri, "no-quorum").cure())
                     .contains("Start those")
-                    .doesNotContain("RESET", "no more");
+                    .doesNotContain("RESET", "sentinel ID");
             String cure = awaitFinding(uri, "no-primary").cure();
             shell.paste(cure);
             assertThat(replica.command("ROLE")).asString().contains("slave");

@@ -282,7 +282,7 @@ class RulesTest {
                 .sentinel("", "10.0.0.1", "", away, 2);
         assertThat(given.findings()).containsExactly("ERROR no-quorum", "WARN sentinel-down", "WARN sentinel-down");
         assertThat(given.found().get(0).cure())
-                .contains("only 1 of 3 sentinels answer", "Start those")
+                .contains("only 1 of 3 sentinels is reachable", "Start those")
                 .contains(":\n# eval redis-cli -h 10.0.0.1 -p 6379 INFO")
                 .endsWith(" -p 26379 SENTINEL RESET mymaster");
         assertThat(given.sentinel("").findings())

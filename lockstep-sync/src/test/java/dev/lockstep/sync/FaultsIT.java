@@ -94,7 +94,7 @@ class FaultsIT {
             goesOn(sync);
             admin.ok("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
             count(500);
-            Copies.awaitTrouble(sync, BOUND, "wants a password and none was given");
+            Copies.awaitTrouble(sync, BOUND, "authentication is required, but no password was provided");
             admin.ok("CONFIG", "SET", "requirepass", "");
             goesOnAfter(sync);
         }
@@ -164,7 +164,7 @@ class FaultsIT {
             goesOn(sync);
             admin.ok("CLIENT", "KILL", "TYPE", "replica");
             admin.ok("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
-            Copies.awaitTrouble(sync, BOUND, "wants a password and none was given");
+            Copies.awaitTrouble(sync, BOUND, "authentication is required, but no password was provided");
             admin.ok("CONFIG", "SET", "requirepass", "");
             goesOnAfter(sync);
         }

@@ -426,7 +426,7 @@ class PromotionIT {
                 assertThat(run(Promotion.of(at(target))).refusals())
                         .singleElement()
                         .asString()
-                        .contains("The source is still at least partly reachable", "refuses the credentials");
+                        .contains("The source is still at least partly reachable", "authentication failed");
             }
         }
     }

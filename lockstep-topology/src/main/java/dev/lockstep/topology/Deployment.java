@@ -374,7 +374,7 @@ public final class Deployment {
 
         public Builder database(int database) {
             if (database < 0) {
-                throw new IllegalArgumentException("Database " + database + " is negative");
+                throw new IllegalArgumentException("database must not be negative, but was " + database);
             }
             this.database = database;
             return this;
@@ -444,7 +444,7 @@ public final class Deployment {
         public Builder clientName(@Nullable String clientName) {
             if (clientName != null && !clientName.chars().allMatch(c -> c > ' ' && c < 127)) {
                 throw new IllegalArgumentException(
-                        "clientName contains a space or another character that servers refuse; use printable ASCII");
+                        "clientName contains a character that Redis does not allow; use printable ASCII without spaces");
             }
             this.clientName = clientName;
             return this;
@@ -506,8 +506,7 @@ public final class Deployment {
 
         public Builder minimumSentinels(int minimumSentinels) {
             if (minimumSentinels < 1) {
-                throw new IllegalArgumentException(
-                        "minimumSentinels is " + minimumSentinels + "; at least 1 must answer");
+                throw new IllegalArgumentException("minimumSentinels must be at least 1, but was " + minimumSentinels);
             }
             this.minimumSentinels = minimumSentinels;
             return this;
@@ -520,7 +519,7 @@ public final class Deployment {
          */
         public Deployment build() {
             if (seeds.isEmpty()) {
-                throw new IllegalArgumentException("A deployment needs at least one address to ask first");
+                throw new IllegalArgumentException("A deployment requires at least one server address");
             }
             boolean sentinel = mode == Mode.SENTINEL;
             if (sentinel && (primaryName == null || primaryName.isBlank())) {
@@ -529,8 +528,8 @@ public final class Deployment {
             }
             if (!sentinel && (primaryName != null || sentinelLogin.isConfigured() || sentinelTlsDiffers)) {
                 throw new IllegalArgumentException(
-                        "A primary name, credentials or TLS of sentinels are given, but the mode is " + mode
-                                + "; sentinels are addressed with redis-sentinel://");
+                        "A primary name, sentinel credentials or sentinel TLS settings are specified, but the mode is "
+                                + mode + "; use redis-sentinel:// for sentinels");
             }
             if (login.username() != null && !login.hasPassword()) {
                 throw new IllegalArgumentException("User " + login.username() + " has no password");
@@ -557,7 +556,7 @@ public final class Deployment {
 
         private static Duration requirePositive(String name, Duration duration) {
             if (duration.isZero() || duration.isNegative()) {
-                throw new IllegalArgumentException(name + " is " + duration + "; expected more than zero");
+                throw new IllegalArgumentException(name + " must be positive, but was " + duration);
             }
             return duration;
         }

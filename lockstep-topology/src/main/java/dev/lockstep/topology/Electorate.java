@@ -17,9 +17,7 @@ public record Electorate(int answering, int silent, int known) {
      * others count the old id for ever, and without an address if the new id has taken it. After several such starts no majority is
      * left, and no failover takes place. */
 
-    private static final String RESET_ADVICE =
-            "SENTINEL RESET makes a sentinel forget them; it needs some seconds to find the living"
-                    + " servers again, so reset one sentinel after the other, 30 s apart";
+    private static final Message RESET_ADVICE = Message.of("topology.sentinels.reset");
 
     /** Counts the sentinels by their own reports. */
     public static Electorate of(List<SentinelView> sentinels) {
@@ -40,19 +38,28 @@ public record Electorate(int answering, int silent, int known) {
         return Math.max(0, known - answering - silent);
     }
 
-    /** A phrase for messages, such as "only 1 of 3 sentinels answer". */
+    /** A phrase for messages, such as "only 1 of 3 sentinels is reachable". */
     public String count() {
-        return (hasMajority() ? "" : "only ") + answering + " of " + known + " sentinels answer";
+        return countMessage().toString();
     }
 
-    /** Advice on the missing sentinels, as a phrase that ends a message. */
+    /** The translatable form of {@link #count}. */
+    public Message countMessage() {
+        return hasMajority()
+                ? Message.of("topology.sentinels.count", answering, known)
+                : Message.of("topology.sentinels.count-minority", answering, known);
+    }
+
+    /** Advice on the missing sentinels, as sentences without a final full stop. */
     public String cure() {
-        if (replaced() == 0) {
-            return "bring them back, or, if they are gone for good, have the others forget them: " + RESET_ADVICE;
-        }
-        return replaced() + " of them " + (replaced() == 1 ? "exists" : "exist")
-                + " no more: a sentinel that is started without the configuration file that it"
-                + " wrote gets a new identity, and the others go on counting the old one, which nobody can bring back. "
-                + RESET_ADVICE;
+        return cureMessage().toString();
+    }
+
+    /** The translatable form of {@link #cure}. */
+    public Message cureMessage() {
+        Message advice = replaced() == 0
+                ? Message.of("topology.sentinels.restart")
+                : Message.of("topology.sentinels.stale-ids", replaced());
+        return Message.join(Message.Separator.PERIOD, advice, RESET_ADVICE);
     }
 }

@@ -1,6 +1,5 @@
 package dev.lockstep.topology;
 
-import dev.lockstep.topology.internal.ProblemText;
 import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  *     sentinel, a cluster replica flagged {@code nofailover}, and a tool that receives the replication stream but does not answer as a
  *     server
  * @param cause the category of {@code problem}
+ * @param problemMessage <b>Internal:</b> {@code problem} in a form that can be translated
  */
 public record Node(
         NodeAddress address,
@@ -27,13 +27,36 @@ public record Node(
         @Nullable String problem,
         @Nullable String version,
         boolean promotable,
-        ProblemCause cause) {
+        ProblemCause cause,
+        @Nullable Message problemMessage) {
 
     /** The {@link #problem} text of a server whose first poll has not completed. */
     public static final String NOT_ASKED = "not asked yet";
 
     /** The problem of a replica at whose address another server answers. */
-    public static final String FOREIGN = ProblemText.FOREIGN;
+    public static final String FOREIGN = "from here, its address leads to another server with other data";
+
+    /** A node whose problem, if it has one, is only known as text. */
+    public Node(
+            NodeAddress address,
+            @Nullable String runId,
+            @Nullable ReplicationInfo info,
+            boolean reachable,
+            @Nullable String problem,
+            @Nullable String version,
+            boolean promotable,
+            ProblemCause cause) {
+        this(
+                address,
+                runId,
+                info,
+                reachable,
+                problem,
+                version,
+                promotable,
+                cause,
+                problem == null ? null : Message.verbatim(problem));
+    }
 
     /** A node whose problem, if it has one, is not classified. */
     public Node(
@@ -62,7 +85,7 @@ public record Node(
         return info == null ? null : info.position();
     }
 
-    /** Ignores the cause, which only classifies the problem, so that both constructors give equal nodes. */
+    /** Ignores the cause and the message, which only restate the problem, so that all constructors give equal nodes. */
     @Override
     public boolean equals(@Nullable Object other) {
         return other instanceof Node node && comparedFields().equals(node.comparedFields());

@@ -15,7 +15,7 @@ public record NodeAddress(String host, int port) implements Comparable<NodeAddre
             throw new IllegalArgumentException("The host of a node address is empty; expected a name or an IP address");
         }
         if (port < 1 || port > 65535) {
-            throw new IllegalArgumentException("Port " + port + " of host " + host + " is outside of 1 to 65535");
+            throw new IllegalArgumentException("Invalid port " + port + " for host " + host + ": expected 1 to 65535");
         }
     }
 
@@ -31,8 +31,8 @@ public record NodeAddress(String host, int port) implements Comparable<NodeAddre
         if (host.isBlank()
                 || (!bracketed && host.indexOf(':') >= 0)
                 || !text.substring(colon + 1).matches("\\d{1,5}")) {
-            throw new IllegalArgumentException("'" + text
-                    + "' is not the address of a server; expected host:port such as 127.0.0.1:6379 or [::1]:6379");
+            throw new IllegalArgumentException(
+                    "Invalid server address '" + text + "': expected host:port such as 127.0.0.1:6379 or [::1]:6379");
         }
         return new NodeAddress(
                 bracketed ? host.substring(1, host.length() - 1) : host, Integer.parseInt(text.substring(colon + 1)));

@@ -1,8 +1,8 @@
 package dev.lockstep.topology;
 
+import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.stream.Collectors;
 
 /**
  * A client guarantee that needs more from an endpoint than data commands, and so may not hold on a managed service or behind a proxy. A
@@ -14,42 +14,69 @@ import java.util.stream.Collectors;
  */
 public enum Promise {
     /** Needs the server's {@code run_id}, {@code CLIENT ID} and {@code CLIENT KILL}. Without it, no unanswered write is repeated. */
-    NO_LATE_WRITE("protection from late writes (guarantee 9)"),
+    NO_LATE_WRITE,
     /** Needs a replication history. */
-    LOSSES_REPORTED("reports of lost writes and rollbacks (guarantees 4 and 14)"),
+    LOSSES_REPORTED,
     /** Needs a replication history. */
-    NO_OLD_PRIMARY("protection from a replaced primary (guarantee 12)"),
+    NO_OLD_PRIMARY,
     /** Needs a replication history. Without it, a durable write is refused before it is sent. */
-    DURABLE_WRITES("durable writes (guarantee 13)"),
+    DURABLE_WRITES,
     /** Needs a replication history, and a replica that this process reaches. Without it, the primary answers all reads. */
-    REPLICA_READS("reads from replicas"),
+    REPLICA_READS,
     /** Needs RESP3 and {@code CLIENT TRACKING}. Without it, a near cache keeps no value. */
-    NEAR_CACHE("hits in near caches"),
+    NEAR_CACHE,
     /** Needs a replication history. */
-    DATABASE_CACHE("database caches (guarantee 17)");
-
-    private final String description;
-
-    Promise(String description) {
-        this.description = description;
-    }
+    DATABASE_CACHE;
 
     /** What is promised, for people. */
     public String description() {
-        return description;
+        return descriptionMessage().toString();
+    }
+
+    /**
+     * <b>Internal:</b> The translatable form of {@link #description}.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public Message descriptionMessage() {
+        return switch (this) {
+            case NO_LATE_WRITE -> Message.of("topology.guarantee.no-late-write");
+            case LOSSES_REPORTED -> Message.of("topology.guarantee.losses-reported");
+            case NO_OLD_PRIMARY -> Message.of("topology.guarantee.no-old-primary");
+            case DURABLE_WRITES -> Message.of("topology.guarantee.durable-writes");
+            case REPLICA_READS -> Message.of("topology.guarantee.replica-reads");
+            case NEAR_CACHE -> Message.of("topology.guarantee.near-cache");
+            case DATABASE_CACHE -> Message.of("topology.guarantee.database-cache");
+        };
     }
 
     /** One sentence for each reason, with the promises that do not hold because of it. Empty if the map is empty. */
     public static String describe(Map<Promise, String> unkept) {
-        Map<String, String> byReason = new LinkedHashMap<>();
+        Map<Promise, Message> reasons = new EnumMap<>(Promise.class);
+        unkept.forEach((promise, reason) -> reasons.put(promise, Message.verbatim(reason)));
+        return describeMessage(reasons).toString();
+    }
+
+    /**
+     * <b>Internal:</b> The translatable form of {@link #describe}.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public static Message describeMessage(Map<Promise, Message> unkept) {
+        Map<Message, Message> byReason = new LinkedHashMap<>();
         for (Promise promise : values()) {
-            String reason = unkept.get(promise);
+            Message reason = unkept.get(promise);
             if (reason != null) {
-                byReason.merge(reason, promise.description, (before, next) -> before + "; " + next);
+                byReason.merge(
+                        reason,
+                        promise.descriptionMessage(),
+                        (before, next) -> Message.join(Message.Separator.SEMICOLON, before, next));
             }
         }
         return byReason.entrySet().stream()
-                .map(entry -> "Since " + entry.getKey() + ", Lockstep does not promise: " + entry.getValue() + ".")
-                .collect(Collectors.joining(" "));
+                .map(entry -> Message.of("topology.guarantee.unavailable", entry.getKey(), entry.getValue()))
+                .collect(Message.joining(Message.Separator.SPACE));
     }
 }

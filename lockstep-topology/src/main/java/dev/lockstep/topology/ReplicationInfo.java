@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.Failures;
 import dev.lockstep.topology.internal.InfoText;
 import java.util.ArrayList;
 import java.util.List;
@@ -74,7 +75,7 @@ public record ReplicationInfo(
         String role = fields.required("role");
         boolean isPrimary = role.equals("master");
         if (!isPrimary && !role.equals("slave")) {
-            throw new IllegalArgumentException("INFO replication says role:" + role + "; expected master or slave");
+            throw new Failures.InvalidInput(Message.of("topology.reply.unknown-role", role), null);
         }
         long offset = isPrimary
                 ? fields.number("master_repl_offset", -1)
@@ -132,10 +133,10 @@ public record ReplicationInfo(
             String value = part.substring(equals + 1);
             switch (part.substring(0, equals)) {
                 case "ip" -> host = value;
-                case "port" -> port = (int) InfoText.number(COMMAND, "port of a replica", value);
+                case "port" -> port = (int) InfoText.number(COMMAND, "replica port", value);
                 case "state" -> online = value.equals("online");
-                case "offset" -> offset = InfoText.number(COMMAND, "offset of a replica", value);
-                case "lag" -> lagSeconds = InfoText.number(COMMAND, "lag of a replica", value);
+                case "offset" -> offset = InfoText.number(COMMAND, "replica offset", value);
+                case "lag" -> lagSeconds = InfoText.number(COMMAND, "replica lag", value);
                 default -> {
                     // "type" of newer servers and what later versions add
                 }

@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.Failures;
 import dev.lockstep.topology.internal.FileText;
 import java.io.IOException;
 import java.io.InputStream;
@@ -60,17 +61,14 @@ public final class SecretFile {
                 bytes = content.readNBytes(MAX_BYTES + 1);
             }
             if (bytes.length > MAX_BYTES) {
-                throw invalid("is longer than 64 KiB; expected a file with a password on its first line");
+                throw invalid(Message.of("topology.secret.too-large", this));
             }
             return parseSecret(FileText.decode(bytes, CodingErrorAction.REPORT));
         } catch (CharacterCodingException e) {
-            throw invalid(
-                    "is not text in UTF-8, and has no byte order mark that names another encoding; save it as UTF-8");
+            throw invalid(Message.of("topology.secret.not-utf8", this));
         } catch (IOException e) {
-            throw new IllegalArgumentException(
-                    this + " cannot be read: " + FileText.describeFailure(e)
-                            + "; expected a file with a password on its first line",
-                    e);
+            throw new Failures.InvalidInput(
+                    Message.of("topology.secret.unreadable", this, FileText.describeFailure(e)), e);
         }
     }
 
@@ -82,8 +80,7 @@ public final class SecretFile {
         String text = PosixFilePermissions.toString(permissions);
         if (permissions.contains(PosixFilePermission.GROUP_WRITE)
                 || permissions.contains(PosixFilePermission.OTHERS_WRITE)) {
-            throw invalid("has permissions " + text + ", so others than its owner can change it; run: chmod go-w "
-                    + RedisCli.quoted(file.toString()));
+            throw invalid(Message.of("topology.secret.writable", this, text, RedisCli.quoted(file.toString())));
         }
         if (permissions.contains(PosixFilePermission.OTHERS_READ)
                 && WARNED_FILES.add(file.toAbsolutePath().normalize())) {
@@ -99,26 +96,26 @@ public final class SecretFile {
     private String parseSecret(String text) {
         String secret = text.lines().findFirst().orElse("");
         if (secret.isBlank()) {
-            throw invalid((text.isBlank() ? "is empty" : "has nothing on its first line")
-                    + "; expected a password on its first line");
+            throw invalid(
+                    text.isBlank()
+                            ? Message.of("topology.secret.empty", this)
+                            : Message.of("topology.secret.empty-line", this));
         }
         if (secret.indexOf('\0') >= 0) {
-            throw invalid(
-                    "has a zero byte in its first line, as UTF-16 without a byte order mark has; save it as UTF-8");
+            throw invalid(Message.of("topology.secret.nul", this));
         }
         char last = secret.charAt(secret.length() - 1);
         if (Character.isWhitespace(last) || Character.isSpaceChar(last)) {
             throw invalid(
                     alternativeHint.isEmpty()
-                            ? "has a blank at the end of its first line; remove it"
-                            : "has a blank at the end of its first line; remove it, or if the password really ends so, give it "
-                                    + alternativeHint);
+                            ? Message.of("topology.secret.trailing-space", this)
+                            : Message.of("topology.secret.trailing-space-or-hint", this, alternativeHint));
         }
         return secret;
     }
 
-    private IllegalArgumentException invalid(String reason) {
-        return new IllegalArgumentException(this + " " + reason);
+    private static IllegalArgumentException invalid(Message message) {
+        return new Failures.InvalidInput(message, null);
     }
 
     /** The option and the name of the file. */

@@ -1,5 +1,7 @@
 package dev.lockstep.topology;
 
+import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param replicas how many replicas it knows
  * @param otherSentinels how many other sentinels it knows
  * @param polled false while its first poll is pending
+ * @param problemMessage <b>Internal:</b> {@code problem} in a form that can be translated
  */
 public record SentinelView(
         NodeAddress address,
@@ -24,7 +27,32 @@ public record SentinelView(
         String flags,
         int replicas,
         int otherSentinels,
-        boolean polled) {
+        boolean polled,
+        @Nullable Message problemMessage) {
+
+    /** A sentinel whose problem, if it has one, is only known as text. */
+    public SentinelView(
+            NodeAddress address,
+            boolean reachable,
+            @Nullable String problem,
+            @Nullable NodeAddress primary,
+            long configEpoch,
+            String flags,
+            int replicas,
+            int otherSentinels,
+            boolean polled) {
+        this(
+                address,
+                reachable,
+                problem,
+                primary,
+                configEpoch,
+                flags,
+                replicas,
+                otherSentinels,
+                polled,
+                problem == null ? null : Message.verbatim(problem));
+    }
 
     /** A sentinel that has been polled, unless its problem is {@link Node#NOT_ASKED}. */
     public SentinelView(
@@ -56,5 +84,21 @@ public record SentinelView(
     /** Same as {@link #wasProbed()}. */
     public boolean isAsked() {
         return wasProbed();
+    }
+
+    /** Ignores the message, which only restates the problem, so that all constructors give equal views. */
+    @Override
+    public boolean equals(@Nullable Object other) {
+        return other instanceof SentinelView view && comparedFields().equals(view.comparedFields());
+    }
+
+    @Override
+    public int hashCode() {
+        return comparedFields().hashCode();
+    }
+
+    private List<@Nullable Object> comparedFields() {
+        return Arrays.<@Nullable Object>asList(
+                address, reachable, problem, primary, configEpoch, flags, replicas, otherSentinels, polled);
     }
 }

@@ -33,17 +33,26 @@ public record Shard(
 
     /** A name for people: {@code slots 0-5460} in a Redis Cluster, where {@link #name} is a hash; else that name. */
     public String label() {
+        return labelMessage().toString();
+    }
+
+    /**
+     * <b>Internal:</b> The translatable form of {@link #label}.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public Message labelMessage() {
         if (slots.isEmpty()) {
-            return "no slots";
+            return Message.of("topology.shard.no-slots");
         }
         if (slots.equals(List.of(SlotRange.ALL))
                 && !NODE_ID_PREFIX.matcher(name).matches()) {
-            return name;
+            return Message.verbatim(name);
         }
-        return "slots "
-                + (slots.size() <= 2
-                        ? SlotRange.text(slots)
-                        : slots.get(0).brief() + " and " + (slots.size() - 1) + " more ranges");
+        return slots.size() <= 2
+                ? Message.of("topology.shard.slots", SlotRange.text(slots))
+                : Message.of("topology.shard.many-ranges", slots.get(0).brief(), slots.size() - 1);
     }
 
     /** The primary, if there is one, and then the replicas. */

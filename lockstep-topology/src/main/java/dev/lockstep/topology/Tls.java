@@ -22,8 +22,8 @@ public record Tls(
 
     public Tls {
         if (certFile != null && keyFile == null) {
-            throw new IllegalArgumentException("A client certificate needs its private key, but only certFile is given;"
-                    + " give keyFile too, or keyFile alone if one file has both");
+            throw new IllegalArgumentException("A client certificate requires a private key, but only certFile is set;"
+                    + " set keyFile too, or only keyFile if that file contains both");
         }
     }
 

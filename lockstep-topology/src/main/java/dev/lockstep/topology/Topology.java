@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** A snapshot of a deployment: its shards, each with its slots, primary and replicas. Immutable; compares by value. */
@@ -21,6 +22,7 @@ public final class Topology {
     private final long version;
     private final List<Shard> shards;
     private final Map<Promise, String> unkeptPromises;
+    private final Map<Promise, Message> unkeptPromiseMessages;
     private final Set<Promise> denied;
 
     /** Built lazily: most topologies differ only in offsets, and never serve a slot lookup. */
@@ -39,11 +41,35 @@ public final class Topology {
     /** See also {@link #deniedPromises()}. */
     public Topology(
             long version, List<Shard> shards, Map<Promise, String> unkeptPromises, Set<Promise> deniedPromises) {
+        this(version, shards, deniedPromises, mapValues(unkeptPromises, Message::verbatim));
+    }
+
+    private Topology(long version, List<Shard> shards, Set<Promise> denied, Map<Promise, Message> reasons) {
         this.version = version;
         this.shards = List.copyOf(shards);
-        this.unkeptPromises =
-                unkeptPromises.isEmpty() ? Map.of() : Collections.unmodifiableMap(new EnumMap<>(unkeptPromises));
-        this.denied = Set.copyOf(deniedPromises);
+        this.unkeptPromises = mapValues(reasons, Message::toString);
+        this.unkeptPromiseMessages = mapValues(reasons, Function.identity());
+        this.denied = Set.copyOf(denied);
+    }
+
+    /**
+     * <b>Internal:</b> As the constructor, with reasons that can be translated.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public static Topology withMessages(
+            long version, List<Shard> shards, Map<Promise, Message> unkeptPromises, Set<Promise> deniedPromises) {
+        return new Topology(version, shards, deniedPromises, unkeptPromises);
+    }
+
+    private static <A, B> Map<Promise, B> mapValues(Map<Promise, A> reasons, Function<A, B> mapper) {
+        if (reasons.isEmpty()) {
+            return Map.of();
+        }
+        Map<Promise, B> mapped = new EnumMap<>(Promise.class);
+        reasons.forEach((promise, reason) -> mapped.put(promise, mapper.apply(reason)));
+        return Collections.unmodifiableMap(mapped);
     }
 
     /**
@@ -52,6 +78,16 @@ public final class Topology {
      */
     public Map<Promise, String> unkeptPromises() {
         return unkeptPromises;
+    }
+
+    /**
+     * <b>Internal:</b> The translatable form of {@link #unkeptPromises}.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public Map<Promise, Message> unkeptPromiseMessages() {
+        return unkeptPromiseMessages;
     }
 
     /** Those of the {@link #unkeptPromises()} whose reason is a missing ACL permission, rather than a limitation of the endpoint. */

@@ -3,9 +3,10 @@ package dev.lockstep.topology;
 import io.lettuce.core.RedisException;
 import java.util.EnumSet;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** A deployment could not be found or verified. Its text says what was seen, what was expected and what to do next. */
-public final class TopologyException extends RedisException {
+public final class TopologyException extends RedisException implements Message.Carrier {
 
     private static final long serialVersionUID = 1L;
 
@@ -30,12 +31,30 @@ public final class TopologyException extends RedisException {
     private final Kind kind;
     private final EnumSet<ProblemCause> causes = EnumSet.noneOf(ProblemCause.class);
 
-    TopologyException(Kind kind, String message) {
-        this(kind, message, Set.of());
+    /** Null in an instance that an earlier release has serialized. */
+    private final @Nullable Message localizableMessage;
+
+    TopologyException(Kind kind, Message message) {
+        this(kind, Set.of(), message);
     }
 
     public TopologyException(Kind kind, String message, Set<ProblemCause> causes) {
-        super(message);
+        this(kind, message, causes, null);
+    }
+
+    /**
+     * <b>Internal:</b> An exception whose message can be translated.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public TopologyException(Kind kind, Set<ProblemCause> causes, Message message) {
+        this(kind, message.toString(), causes, message);
+    }
+
+    private TopologyException(Kind kind, String text, Set<ProblemCause> causes, @Nullable Message message) {
+        super(text);
+        this.localizableMessage = message;
         this.kind = kind;
         this.causes.addAll(causes);
     }
@@ -49,5 +68,16 @@ public final class TopologyException extends RedisException {
     public Set<ProblemCause> causes() {
         // The field is null in an instance that an earlier release has serialized.
         return causes == null ? Set.of() : Set.copyOf(causes);
+    }
+
+    /**
+     * <b>Internal:</b> The translatable form of {@link #getMessage}.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    @Override
+    public @Nullable Message localizableMessage() {
+        return localizableMessage;
     }
 }

@@ -67,7 +67,7 @@ public final class TopologyWatcher implements AutoCloseable {
 
     private final CompletableFuture<Topology> firstTopology = new CompletableFuture<>();
 
-    private volatile String problem = "";
+    private volatile Message problem = Message.EMPTY;
     private volatile boolean closed;
 
     /**
@@ -191,6 +191,16 @@ public final class TopologyWatcher implements AutoCloseable {
 
     /** A message that explains why no primary has been verified yet; empty after the first primary is verified. */
     public String problem() {
+        return problem.toString();
+    }
+
+    /**
+     * <b>Internal:</b> The translatable form of {@link #problem}.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public Message problemMessage() {
         return problem;
     }
 
@@ -238,23 +248,22 @@ public final class TopologyWatcher implements AutoCloseable {
         } catch (TimeoutException e) {
             startupResult.completeExceptionally(new TopologyException(
                     TopologyException.Kind.UNREACHABLE,
-                    "No verified primary for " + deployment
-                            + ". A thread of this process that reads the servers' answers"
-                            + " has stood still for " + TimeUnit.NANOSECONDS.toSeconds(maxStallNanos)
-                            + " s. Give the process more processor time, and do not block Lettuce's threads"));
+                    Message.of(
+                            "topology.discovery.stalled", deployment, TimeUnit.NANOSECONDS.toSeconds(maxStallNanos))));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new TopologyException(TopologyException.Kind.UNREACHABLE, "Interrupted while connecting");
+            throw new TopologyException(
+                    TopologyException.Kind.UNREACHABLE, Message.of("topology.discovery.interrupted"));
         }
         Throwable failure = startupResult.handle((topology, reason) -> reason).join();
         if (failure instanceof LinkageError) {
             throw new IllegalStateException(
-                    "The versions of Lettuce and Netty on the class path do not work together (" + failure
-                            + "). Lockstep works with Lettuce 6.3 and later, and the Netty that each release of it asks for",
+                    "The versions of Lettuce and Netty on the class path are incompatible (" + failure
+                            + "). Lockstep requires Lettuce 6.3 or later, with the Netty version that Lettuce depends on",
                     failure);
         }
         if (failure instanceof TopologyException known) {
-            throw new TopologyException(known.kind(), String.valueOf(known.getMessage()), known.causes());
+            throw new TopologyException(known.kind(), known.causes(), Message.from(known));
         }
     }
 
@@ -419,7 +428,7 @@ public final class TopologyWatcher implements AutoCloseable {
         @Override
         public void onUnverified(Diagnosis diagnosis) {
             TopologyException reason = diagnosis.toException();
-            problem = String.valueOf(reason.getMessage());
+            problem = Message.from(reason);
             if (!startupResult.isDone() && diagnosis.isPermanentFailure()) {
                 startupResult.completeExceptionally(reason);
             }
@@ -427,7 +436,7 @@ public final class TopologyWatcher implements AutoCloseable {
 
         @Override
         public void onVerified(Topology before, Topology after) {
-            problem = "";
+            problem = Message.EMPTY;
             if (after.version() != before.version()) {
                 LOG.debug("{}", after);
                 for (TopologyListener listener : listeners) {
@@ -458,7 +467,7 @@ public final class TopologyWatcher implements AutoCloseable {
                 ownLoop.close();
             }
             startupResult.completeExceptionally(
-                    new TopologyException(TopologyException.Kind.UNREACHABLE, "Closed while connecting"));
+                    new TopologyException(TopologyException.Kind.UNREACHABLE, Message.of("topology.discovery.closed")));
             CompletableFuture.allOf(
                             client.shutdownAsync(0, 0, TimeUnit.MILLISECONDS),
                             sentinelClient.shutdownAsync(0, 0, TimeUnit.MILLISECONDS))

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,12 +30,19 @@ public final class Trials implements AutoCloseable {
      *
      * @param refusals for each node that rejects a login, messages that name the rejected nodes and the error replies
      * @param fixes the steps that repair the logins; they use only credentials that the primary has accepted
+     * @param refusalMessages the translatable form of {@code refusals}
      * @hidden
      */
-    public record Logins(Map<NodeAddress, List<String>> refusals, List<Fix> fixes) {
+    public record Logins(
+            Map<NodeAddress, List<String>> refusals, List<Fix> fixes, Map<NodeAddress, List<Message>> refusalMessages) {
 
         /** No login was rejected. */
         public static final Logins FINE = new Logins(Map.of(), List.of());
+
+        /** A result whose refusals are only known as text. */
+        public Logins(Map<NodeAddress, List<String>> refusals, List<Fix> fixes) {
+            this(refusals, fixes, mapAll(refusals, Message::verbatim));
+        }
     }
 
     /**
@@ -42,9 +50,15 @@ public final class Trials implements AutoCloseable {
      *
      * @param node the server that it changes
      * @param line for a shell, unless the kind is {@link Kind#BY_HAND}
+     * @param lineMessage the translatable form of {@code line}
      * @hidden
      */
-    public record Fix(NodeAddress node, Kind kind, String line) {
+    public record Fix(NodeAddress node, Kind kind, String line, Message lineMessage) {
+
+        /** A step whose line is the same in all languages. */
+        public Fix(NodeAddress node, Kind kind, String line) {
+            this(node, kind, line, Message.verbatim(line));
+        }
 
         /**
          * What the step changes, and so how the change is kept over a restart.
@@ -69,17 +83,25 @@ public final class Trials implements AutoCloseable {
     /** Tries {@code masteruser} and {@code masterauth} of each node at each other one; {@code nodes} include the primary. */
     public Logins logins(NodeAddress primary, Collection<NodeAddress> nodes) {
         ReplicationLoginCheck check = new ReplicationLoginCheck(connections);
-        Map<NodeAddress, List<String>> refusals = new TreeMap<>();
+        Map<NodeAddress, List<Message>> refusals = new TreeMap<>();
         for (NodeAddress successor : nodes) {
-            List<String> objections = check.decide(primary, List.of(successor), nodes, /* demoted= */ false)
-                    .objections();
+            List<Message> objections = check.decide(primary, List.of(successor), nodes, /* demoted= */ false)
+                    .objectionMessages();
             if (!objections.isEmpty()) {
                 refusals.put(successor, objections);
             }
         }
         return new Logins(
-                refusals,
-                check.decide(primary, nodes, nodes, /* demoted= */ false).fixes());
+                mapAll(refusals, Message::toString),
+                check.decide(primary, nodes, nodes, /* demoted= */ false).fixes(),
+                refusals);
+    }
+
+    private static <A, B> Map<NodeAddress, List<B>> mapAll(Map<NodeAddress, List<A>> byNode, Function<A, B> mapper) {
+        Map<NodeAddress, List<B>> mapped = new TreeMap<>();
+        byNode.forEach(
+                (node, values) -> mapped.put(node, values.stream().map(mapper).toList()));
+        return mapped;
     }
 
     /** Whether the node serves unauthenticated clients, tested with {@code DBSIZE}. */

@@ -41,14 +41,14 @@ public final class TypedPath {
         if (!prefix.equals("~")) {
             reason = "only a shell expands " + prefix;
         } else if (Files.exists(workingFolder.resolve(text))) {
-            reason = "it exists there"; // earlier releases created a folder named ~, which may hold data
+            reason = "that path already exists"; // earlier releases created a folder named ~, which may hold data
         } else if (!Path.of(home).isAbsolute()) {
-            reason = "this user has no home";
+            reason = "the current user has no home directory";
         } else {
             return Path.of(home, text.substring(1));
         }
-        warn.accept("Using " + text + " in the working folder, since " + reason + ". Write the full path, or ./" + text
-                + " if you mean that");
+        warn.accept("Treating " + text + " as relative to the working directory, because " + reason
+                + ". Specify an absolute path, or ./" + text + " if this is intended");
         return Path.of(text);
     }
 }

@@ -71,12 +71,12 @@ class ClusterSwitchoverIT {
                     .hasMessageContainingAll(
                             "the cluster has 3 shards", at(target).toString());
             assertThat(failure(servers, at(old), line -> {}))
-                    .hasMessageContaining("is the primary of its shard already");
+                    .hasMessageContaining("is already the primary of its shard");
             assertThat(failure(servers, new NodeAddress("127.0.0.1", 1), line -> {}))
                     .hasMessageContaining("is not a replica of the cluster");
             target.kill();
             assertThat(failure(servers, at(target), line -> {}))
-                    .hasMessageContainingAll(at(target).toString(), "nothing listens there");
+                    .hasMessageContainingAll(at(target).toString(), "connection refused");
             assertThat(servers.primary(SLOT)).isEqualTo(old);
         }
     }
@@ -90,7 +90,8 @@ class ClusterSwitchoverIT {
             String slot = Integer.toString(SLOT);
             old.command("CLUSTER", "SETSLOT", slot, "MIGRATING", String.valueOf(other.command("CLUSTER", "MYID")));
             assertThat(failure(servers, at(target), line -> {}))
-                    .hasMessageContainingAll("slots are being moved to or from " + at(old), "finish that first");
+                    .hasMessageContainingAll(
+                            "slots are being moved to or from " + at(old), "finish the migration first");
             old.command("CLUSTER", "SETSLOT", slot, "STABLE");
             assertThat(servers.moveSlots(other, old, List.of(0, 1, 2)).run()).isTrue();
             switchTo(servers, at(target), line -> {});
@@ -115,10 +116,10 @@ class ClusterSwitchoverIT {
                     voters.forEach(LocalServer::pause);
                 }
             });
-            assertThat(failure).hasMessageContainingAll(at(old) + " goes on as the primary", "nothing was lost");
+            assertThat(failure).hasMessageContainingAll(at(old) + " remains the primary", "no data was lost");
 
             assertThat(failure(servers, at(target), line -> {}))
-                    .hasMessageContainingAll("only 1 of 3 primaries answer", "a majority has to vote");
+                    .hasMessageContainingAll("only 1 of 3 primaries are reachable", "a majority must vote");
             voters.forEach(LocalServer::resume);
             until("the primary takes writes", () -> takesWrites(old));
         }

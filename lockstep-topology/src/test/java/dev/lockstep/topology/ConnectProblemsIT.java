@@ -87,16 +87,16 @@ class ConnectProblemsIT {
         TopologyException failure = failure(sentinels(":wrong-secret@", SENTINEL, "mymaster"));
 
         assertThat(failure.kind()).isEqualTo(Kind.AUTHENTICATION);
-        assertThat(failure).hasMessageContaining("primary " + at(data) + ": it refuses the credentials");
+        assertThat(failure).hasMessageContaining("primary " + at(data) + ": authentication failed");
     }
 
     @Test
     void no_password_for_the_data_nodes() {
-        assertThat(failure(sentinels("", SENTINEL, "mymaster"))).hasMessageContaining("wants a password");
+        assertThat(failure(sentinels("", SENTINEL, "mymaster"))).hasMessageContaining("authentication is required");
 
         TopologyException failure = failure("redis://" + at(data));
         assertThat(failure.kind()).isEqualTo(Kind.AUTHENTICATION);
-        assertThat(failure).hasMessageContaining("server " + at(data) + ": it wants a password");
+        assertThat(failure).hasMessageContaining("server " + at(data) + ": authentication is required");
     }
 
     @Test
@@ -116,12 +116,12 @@ class ConnectProblemsIT {
         TopologyException wrong = failure(sentinels(":" + DATA + "@", "wrong-secret", "mymaster"));
         assertThat(wrong.kind()).isEqualTo(Kind.SENTINEL_AUTHENTICATION);
         assertThat(wrong)
-                .hasMessageContaining("sentinel " + at(sentinel) + ": it refuses")
+                .hasMessageContaining("sentinel " + at(sentinel) + ": authentication failed")
                 .hasMessageContaining("sentinelPassword");
 
         TopologyException none = failure(sentinels(":" + DATA + "@", "", "mymaster"));
         assertThat(none.kind()).isEqualTo(Kind.SENTINEL_AUTHENTICATION);
-        assertThat(none).hasMessageContaining("wants a password").hasMessageContaining("sentinelPassword");
+        assertThat(none).hasMessageContaining("authentication is required").hasMessageContaining("sentinelPassword");
     }
 
     @Test
@@ -129,7 +129,7 @@ class ConnectProblemsIT {
         TopologyException failure = failure(sentinels(":" + DATA + "@", SENTINEL, "nonesuch"));
 
         assertThat(failure.kind()).isEqualTo(Kind.UNKNOWN_NAME);
-        assertThat(failure).hasMessageContaining("named nonesuch").hasMessageContaining("it knows mymaster");
+        assertThat(failure).hasMessageContaining("named nonesuch").hasMessageContaining("(available: mymaster)");
     }
 
     @Test
@@ -151,17 +151,17 @@ class ConnectProblemsIT {
         TopologyException failure = failure("redis://:" + DATA + "@" + at(replica));
 
         assertThat(failure.kind()).isEqualTo(Kind.NO_PRIMARY);
-        assertThat(failure).hasMessageContaining("replica and follows " + at(data));
+        assertThat(failure).hasMessageContaining("is a replica of " + at(data));
     }
 
     @Test
     void tls_to_a_plain_port() {
         TopologyException node = failure("rediss://:" + DATA + "@" + at(data) + "?timeout=2s&connectTimeout=300ms");
-        assertThat(node).hasMessageContaining("if that port has no TLS, use redis");
+        assertThat(node).hasMessageContaining("if that port does not use TLS, use redis");
 
         TopologyException group =
                 failure("rediss-sentinel://" + at(sentinel) + "?timeout=2s&connectTimeout=300ms#mymaster");
-        assertThat(group).hasMessageContaining("sentinel " + at(sentinel)).hasMessageContaining("has no TLS");
+        assertThat(group).hasMessageContaining("sentinel " + at(sentinel)).hasMessageContaining("does not use TLS");
     }
 
     @Test
@@ -172,7 +172,7 @@ class ConnectProblemsIT {
         }
         TopologyException node = failure("redis://127.0.0.1:" + port);
         assertThat(node.kind()).isEqualTo(Kind.UNREACHABLE);
-        assertThat(node).hasMessageContaining("refused").hasMessageContaining("Check the addresses");
+        assertThat(node).hasMessageContaining("refused").hasMessageContaining("Check that the addresses");
 
         TopologyException group = failure("redis-sentinel://127.0.0.1:" + port + "#mymaster");
         assertThat(group.kind()).isEqualTo(Kind.UNREACHABLE);
@@ -187,7 +187,7 @@ class ConnectProblemsIT {
             TopologyException failure =
                     failure("redis://127.0.0.1:" + silent.getLocalPort() + "?timeout=2s&connectTimeout=300ms");
             assertThat(failure.kind()).isEqualTo(Kind.UNREACHABLE);
-            assertThat(failure).hasMessageContaining("does not answer");
+            assertThat(failure).hasMessageContaining("timed out waiting for a response");
         }
     }
 
@@ -207,7 +207,7 @@ class ConnectProblemsIT {
             assertThat(failure.kind()).isEqualTo(Kind.NO_PRIMARY);
             assertThat(failure)
                     .hasMessageContaining("primary " + at(primary))
-                    .hasMessageContaining("try again in some seconds");
+                    .hasMessageContaining("retry in a few seconds");
         }
     }
 
@@ -225,22 +225,22 @@ class ConnectProblemsIT {
                 () -> TopologyWatcher.open(deployment, resources).close());
 
         assertThat(failure.kind()).isEqualTo(Kind.NO_PRIMARY);
-        assertThat(failure).hasMessageContaining("1 answered, but 2 must");
+        assertThat(failure).hasMessageContaining("only 1 responded, but minimumSentinels is 2");
     }
 
     @Test
     void no_node_of_a_cluster() {
         TopologyException sentinels = failure("redis-cluster://:" + SENTINEL + "@" + at(sentinel));
         assertThat(sentinels.kind()).isEqualTo(Kind.WRONG_SERVER);
-        assertThat(sentinels).hasMessageContaining("it is a sentinel");
+        assertThat(sentinels).hasMessageContaining("the server is a sentinel");
 
         TopologyException single = failure("redis-cluster://:" + DATA + "@" + at(data));
         assertThat(single.kind()).isEqualTo(Kind.WRONG_SERVER);
-        assertThat(single).hasMessageContaining("its cluster support is disabled); use redis://");
+        assertThat(single).hasMessageContaining("cluster support is disabled); use redis://");
 
         TopologyException nothing = failure("redis-cluster://127.0.0.1:1,127.0.0.1:2");
         assertThat(nothing.kind()).isEqualTo(Kind.UNREACHABLE);
-        assertThat(nothing).hasMessageContaining("nothing listens there");
+        assertThat(nothing).hasMessageContaining("connection refused");
     }
 
     @Test
@@ -251,7 +251,7 @@ class ConnectProblemsIT {
 
             TopologyException wrong = failure("redis-cluster://:wrong-secret@" + node);
             assertThat(wrong.kind()).isEqualTo(Kind.AUTHENTICATION);
-            assertThat(wrong).hasMessageContaining("it refuses the credentials");
+            assertThat(wrong).hasMessageContaining("authentication failed");
 
             TopologyException single = failure("redis://:" + DATA + "@" + node);
             assertThat(single.kind()).isEqualTo(Kind.WRONG_SERVER);

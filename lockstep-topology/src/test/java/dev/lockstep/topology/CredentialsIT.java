@@ -159,7 +159,7 @@ class CredentialsIT {
                     .asInstanceOf(type(TopologyException.class))
                     .satisfies(e -> assertThat(e.kind()).isEqualTo(TopologyException.Kind.AUTHENTICATION))
                     .satisfies(e -> assertThat(e)
-                            .hasMessageContaining("the provider of credentials failed")
+                            .hasMessageContaining("the credentials provider failed")
                             .hasMessageContaining("no token today"));
         }
     }

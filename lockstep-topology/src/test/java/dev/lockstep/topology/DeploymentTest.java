@@ -176,7 +176,7 @@ class DeploymentTest {
         assertThat(credentials(uri).getPassword()).containsExactly("changed".toCharArray());
 
         assertThatThrownBy(() -> parse("redis://:pw@h?passwordFile=" + sentinel))
-                .hasMessageContainingAll("both", "write user:@host");
+                .hasMessageContainingAll("mutually exclusive", "write user:@host");
         assertThatThrownBy(() -> parse("redis://h?passwordFile=" + data)).hasMessageContaining("is empty");
     }
 
@@ -196,10 +196,11 @@ class DeploymentTest {
         assertThat(credentials(deployment.dataNode(node)).getPassword()).containsExactly("token-1".toCharArray());
         assertThat(credentials(deployment.dataNode(node)).getPassword()).containsExactly("token-2".toCharArray());
         assertThat(deployment).hasToString("redis-sentinel://:***@s:1?connectTimeout=100ms&sentinelPassword=***#m");
-        assertThatThrownBy(() -> credentials(deployment.sentinelNode(node))).hasMessageContaining("gave none");
+        assertThatThrownBy(() -> credentials(deployment.sentinelNode(node)))
+                .hasMessageContaining("returned no credentials");
         assertThatThrownBy(() -> credentials(
                         deployment.toBuilder().credentials(Mono::never).build().dataNode(node)))
-                .hasMessageContaining("gave none within 90 ms")
+                .hasMessageContaining("did not respond within 90 ms")
                 .hasMessageContaining("connectTimeout");
     }
 
@@ -235,38 +236,38 @@ class DeploymentTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "localhost:6379 | no scheme",
-                "http://h | scheme is 'http'",
-                "redis:// | host in it is empty",
-                "redis://a,b | redis:// takes one server",
-                "redis-cluster://a?readerEndpoint=b | readerEndpoint is only for redis://",
-                "redis://h,:6379 | host in it is empty",
-                "redis://h:0 | outside of 1 to 65535",
-                "redis://h:65536 | outside of 1 to 65535",
+                "localhost:6379 | missing scheme",
+                "http://h | unknown scheme 'http'",
+                "redis:// | missing host",
+                "redis://a,b | redis:// accepts only one server",
+                "redis-cluster://a?readerEndpoint=b | readerEndpoint applies only to redis://",
+                "redis://h,:6379 | missing host",
+                "redis://h:0 | expected 1 to 65535",
+                "redis://h:65536 | expected 1 to 65535",
                 "redis://h:port | not a number from 1 to 65535",
                 "redis://::1 | brackets",
                 "redis://[::1 | closing bracket",
                 "redis://[::1]6379 | closing bracket",
-                "redis://h/x | number of a database",
-                "redis://h/1/2 | number of a database",
-                "redis-sentinel://h/m/x | number of a database",
+                "redis://h/x | /<database number>",
+                "redis://h/1/2 | /<database number>",
+                "redis-sentinel://h/m/x | /<database number>",
                 "redis-sentinel://h | name of the primary is missing",
-                "redis-sentinel://h/a#b | two primaries, a and b",
+                "redis-sentinel://h/a#b | conflicting primary names a and b",
                 "redis://h#m | redis-sentinel://",
                 "redis://h?sentinelPassword=x | redis-sentinel://",
                 "redis://h?sentinelTls=yes | redis-sentinel://",
                 "redis-sentinel://h?sentinelTls=maybe#m | expected yes or no",
                 "redis-sentinel://h?addressTranslation=x#m | ANNOUNCED=REACHED",
-                "redis://h?timout=1s | unknown option 'timout'; known are timeout, socketTimeout",
+                "redis://h?timout=1s | unknown option 'timout'; valid options are timeout, socketTimeout",
                 "redis://h?timeout | no value",
-                "redis://h?timeout=1s&timeout=2s | given twice",
+                "redis://h?timeout=1s&timeout=2s | specified twice",
                 "redis://h?timeout=10 | with a unit of ms, s, m or h",
-                "redis://h?timeout=0s | above zero",
-                "redis://h?timeout=-1s | above zero",
+                "redis://h?timeout=0s | a positive number",
+                "redis://h?timeout=-1s | a positive number",
                 "redis://h?timeout=1d | with a unit of ms, s, m or h",
                 "redis://h?clientName=a%20b | clientName",
                 "redis://h?verifyPeer=ca | rediss",
-                "rediss://h?keyPassword=x | no keyFile",
+                "rediss://h?keyPassword=x | without keyFile",
                 "rediss://h?verifyPeer=maybe | full, ca or none",
                 "rediss://h?caFile=/does/not/exist.pem | cannot be read",
                 "redis://h?clientName=%zz | two hexadecimal digits",
@@ -342,9 +343,9 @@ class DeploymentTest {
     void a_builder_refuses_what_makes_no_sense() {
         Deployment.Builder builder = Deployment.builder(Deployment.Mode.STANDALONE);
 
-        assertThatThrownBy(builder::build).hasMessageContaining("at least one address");
+        assertThatThrownBy(builder::build).hasMessageContaining("at least one server address");
         assertThatThrownBy(() -> builder.minimumSentinels(0)).hasMessageContaining("at least 1");
-        assertThatThrownBy(() -> builder.timeout(Duration.ZERO)).hasMessageContaining("more than zero");
+        assertThatThrownBy(() -> builder.timeout(Duration.ZERO)).hasMessageContaining("must be positive");
         assertThatThrownBy(() -> builder.database(-1)).hasMessageContaining("negative");
         assertThatThrownBy(() -> new Tls(SslVerifyMode.FULL, null, Path.of("c"), null))
                 .hasMessageContaining("only certFile");

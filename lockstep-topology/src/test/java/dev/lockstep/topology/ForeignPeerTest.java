@@ -43,7 +43,7 @@ class ForeignPeerTest {
         TopologyException failure = failure("redis://", TLS_ALERT);
 
         assertThat(failure.kind()).isEqualTo(Kind.TLS);
-        assertThat(failure).hasMessageContaining("if it wants TLS, use rediss");
+        assertThat(failure).hasMessageContaining("if the server requires TLS, use rediss");
     }
 
     @Test

@@ -42,10 +42,10 @@ class OutageIT {
 
             assertThat(reported(log, name)).hasSize(2);
             assertThat(reported(log, name).get(0))
-                    .startsWith("WARN Shard " + name + " has a primary that does not answer, " + name + ": ")
-                    .endsWith("; no other has taken over");
+                    .startsWith("WARN Shard " + name + " cannot reach its primary " + name + ": ")
+                    .endsWith("; no replica has been promoted");
             assertThat(reported(log, name).get(1))
-                    .matches("INFO Shard " + name + " has a primary that answers again, after \\d+\\.\\d s");
+                    .matches("INFO Shard " + name + " has a reachable primary again after \\d+\\.\\d s");
         }
     }
 
@@ -68,7 +68,7 @@ class OutageIT {
 
             assertThat(reported(log, name).get(0))
                     .startsWith("WARN Shard " + name + " has no primary yet")
-                    .contains("it wants a password and none was given");
+                    .contains("authentication is required, but no password was provided");
         }
     }
 }

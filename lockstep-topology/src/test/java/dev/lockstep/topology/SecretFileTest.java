@@ -89,12 +89,12 @@ class SecretFileTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "'s3cret \n' | remove it, or if the password really ends so, give it in the URI",
+                "'s3cret \n' | remove it or, if it is part of the password, specify the password in the URI",
                 "'s3cret\t' | remove it",
                 "'s3cret\u00A0' | remove it",
                 "'' | is empty; expected a password on its first line",
                 "'\n' | is empty",
-                "'\ns3cret' | nothing on its first line",
+                "'\ns3cret' | starts with a blank line",
                 "'s\u00003\u0000' | UTF-16 without a byte order mark",
             })
     void what_makes_a_wrong_password_is_refused(String content, String text) throws IOException {
@@ -112,7 +112,7 @@ class SecretFileTest {
         assertThatThrownBy(latin::read).hasMessageContaining("save it as UTF-8").hasMessageNotContaining("s3cr");
 
         SecretFile folder = new SecretFile("passwordFile", dir.resolve("none"), "");
-        assertThatThrownBy(folder::read).hasMessageContaining("cannot be read: there is no such file");
+        assertThatThrownBy(folder::read).hasMessageContaining("cannot be read: no such file");
 
         SecretFile big = file("x".repeat(100_000));
         assertThatThrownBy(big::read).hasMessageContaining("64 KiB");

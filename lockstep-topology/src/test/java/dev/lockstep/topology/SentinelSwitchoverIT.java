@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
 class SentinelSwitchoverIT {
 
     private static final Logger LOG = LoggerFactory.getLogger(SentinelSwitchoverIT.class);
-    private static final String ORDERING = "Ordering the failover";
+    private static final String ORDERING = "Starting the failover";
 
     private LocalDeployment servers;
     private LocalServer primary;
@@ -152,10 +152,10 @@ class SentinelSwitchoverIT {
 
     @Test
     void who_cannot_be_primary_is_refused() {
-        refuses(at(primary), at(primary) + " is the primary of mymaster already");
+        refuses(at(primary), at(primary) + " is already the primary of mymaster");
         refuses(
                 new NodeAddress("127.0.0.1", 1),
-                "127.0.0.1:1 is not a replica",
+                "127.0.0.1:1 is not a known replica",
                 at(replicas.get(0)).toString());
 
         replicas.get(0).command("CONFIG", "SET", "replica-priority", "0");
@@ -176,14 +176,14 @@ class SentinelSwitchoverIT {
     void a_replica_that_might_come_back_with_less_is_refused() {
         LocalServer dead = replicas.get(0);
         dead.kill();
-        refuses(null, "replica " + at(dead), "nothing listens there", "SENTINEL RESET mymaster");
-        refuses(at(replicas.get(1)), "replica " + at(dead), "nothing listens there");
+        refuses(null, "replica " + at(dead), "connection refused", "SENTINEL RESET mymaster");
+        refuses(at(replicas.get(1)), "replica " + at(dead), "connection refused");
     }
 
     @Test
     void without_a_majority_of_the_sentinels_it_is_refused() {
         servers.sentinels().subList(0, 2).forEach(LocalServer::kill);
-        refuses(null, "only 1 of 3 sentinels answer", "nothing listens there");
+        refuses(null, "only 1 of 3 sentinels is reachable", "connection refused");
     }
 
     @Test
@@ -202,7 +202,7 @@ class SentinelSwitchoverIT {
     @Test
     void without_masterauth_at_the_primary_it_is_refused() {
         primary.command("CONFIG", "SET", "masterauth", "");
-        refuses(null, "the primary " + at(primary) + " has no masterauth", "-x CONFIG SET masterauth");
+        refuses(null, "primary " + at(primary) + " has no masterauth", "-x CONFIG SET masterauth");
     }
 
     @Test
@@ -210,8 +210,7 @@ class SentinelSwitchoverIT {
         try (Writers writers = new Writers(servers, "written", servers::primary)) {
             SwitchoverException failure = failure(null, when(ORDERING, () -> replicas.forEach(LocalServer::pause)));
 
-            assertThat(failure)
-                    .hasMessageContainingAll("no replica became primary within 5 s", "All is as it was before");
+            assertThat(failure).hasMessageContainingAll("no replica was promoted within 5 s", "Nothing was changed");
             assertThat(primary.command("SET", "after", "1")).isEqualTo("OK");
             writers.awaitMore();
             replicas.forEach(LocalServer::resume);
@@ -247,7 +246,7 @@ class SentinelSwitchoverIT {
             SwitchoverException failure =
                     failure(at(target), when(ORDERING, () -> servers.sentinels().forEach(LocalServer::pause)));
 
-            assertThat(failure).hasMessageContainingAll("did not answer SENTINEL FAILOVER", "All is as it was before");
+            assertThat(failure).hasMessageContainingAll("did not respond to SENTINEL FAILOVER", "Nothing was changed");
             assertThat(primary.command("SET", "after", "1")).isEqualTo("OK");
             assertThat(priority(target)).isEqualTo("100");
             writers.awaitMore();
@@ -269,10 +268,10 @@ class SentinelSwitchoverIT {
     void an_interrupt_before_the_order_leaves_all_as_it_was() {
         Thread caller = Thread.currentThread();
         SwitchoverException failure =
-                failure(at(replicas.get(1)), when("Waiting until every sentinel has seen", caller::interrupt));
+                failure(at(replicas.get(1)), when("Waiting for all sentinels to pick up", caller::interrupt));
 
         assertThat(Thread.interrupted()).isTrue();
-        assertThat(failure).hasMessageContainingAll("it was stopped", "All is as it was before");
+        assertThat(failure).hasMessageContainingAll("the operation was cancelled", "Nothing was changed");
         assertThat(priority(replicas.get(1))).isEqualTo("100");
         assertThat(servers.primary()).isEqualTo(primary);
         assertThat(primary.command("SET", "after", "1")).isEqualTo("OK");
@@ -283,8 +282,8 @@ class SentinelSwitchoverIT {
         SwitchoverException[] second = new SwitchoverException[1];
         Switchover first = switchTo(
                 at(replicas.get(1)),
-                when("Waiting until every sentinel has seen", () -> second[0] = failure(null, line -> {})));
-        assertThat(second[0]).hasMessageContaining("another switchover is under way");
+                when("Waiting for all sentinels to pick up", () -> second[0] = failure(null, line -> {})));
+        assertThat(second[0]).hasMessageContaining("another switchover is in progress");
         assertThat(first.remarks()).isEmpty();
     }
 }

@@ -51,7 +51,7 @@ class SwitchoverAdviceIT {
             servers.dataNodes().forEach(node -> node.command("CONFIG", "SET", "masterauth", SECRET));
             primary.command("CONFIG", "SET", "requirepass", SECRET);
             String[] words = {
-                "replica " + at(replicas.get(1)) + " could not follow " + at(replicas.get(0)),
+                "replica " + at(replicas.get(1)) + " would be unable to replicate from " + at(replicas.get(0)),
                 "AUTH <password> called without any password",
                 "redis-cli -h 127.0.0.1 -p " + primary.port() + " ACL LIST | ",
                 "redis-cli -h 127.0.0.1 -p " + replicas.get(0).port() + " ACL SETUSER\n"
@@ -94,9 +94,9 @@ class SwitchoverAdviceIT {
 
             assertThat(String.join("\n", reported))
                     .containsSubsequence(
-                            "will have " + at(replica) + " rewrite its file",
-                            "Writes are held back",
-                            "The file of " + at(old) + " was left as it is");
+                            "will run CONFIG REWRITE on " + at(replica),
+                            "Writes are paused",
+                            "The configuration file of " + at(old) + " was not updated");
             assertThat(file).content().doesNotContain("copier");
         }
     }
@@ -115,8 +115,8 @@ class SwitchoverAdviceIT {
             replica.command("CONFIG", "SET", "maxmemory", "1000");
             assertThat(refusal(servers.uri()))
                     .contains(
-                            "the user shop could not log in at " + at(replica),
-                            "it is connected now",
+                            "user shop could not authenticate to " + at(replica),
+                            "the user is currently connected",
                             "--accept-differences",
                             "ACL SETUSER shop resetkeys",
                             "CONFIG SET min-replicas-to-write 1\n",
@@ -129,8 +129,9 @@ class SwitchoverAdviceIT {
             List<String> reported = new CopyOnWriteArrayList<>();
             SentinelSwitchoverIT.switchTo(servers.uri(), null, reported::add);
             assertThat(reported).anyMatch(line -> line.contains("min-replicas-to-write is '1', not '0'"));
-            assertThat(reported.stream().takeWhile(line -> !line.startsWith("Writes are held back")))
-                    .anyMatch(line -> line.startsWith("Warning: the user leftover could not log in at " + at(replica)));
+            assertThat(reported.stream().takeWhile(line -> !line.startsWith("Writes are paused")))
+                    .anyMatch(
+                            line -> line.startsWith("Warning: user leftover could not authenticate to " + at(replica)));
         }
     }
 
@@ -141,18 +142,18 @@ class SwitchoverAdviceIT {
             primary.command("ACL", "SETUSER", "shop", "on", ">" + SECRET);
             try (Socket shop = connectionTo(primary)) {
                 logIn(shop, "shop");
-                assertThat(refusal(servers.uri())).contains("the user shop ", "it is connected now");
+                assertThat(refusal(servers.uri())).contains("user shop ", "the user is currently connected");
             }
             primary.command("CLIENT", "KILL", "USER", "shop"); // the server may not have seen the close yet
 
             assertThat(refusal(withoutClientList(servers)))
-                    .contains("the user shop ", "not known whether it is connected", "NOPERM", "--accept-differences");
+                    .contains("user shop ", "the user may be connected", "NOPERM", "--accept-differences");
 
             List<String> reported = new CopyOnWriteArrayList<>();
             assertThat(SentinelSwitchoverIT.switchTo(servers.uri(), null, reported::add)
                             .from())
                     .isEqualTo(at(primary));
-            assertThat(reported).anyMatch(line -> line.startsWith("Warning: the user shop "));
+            assertThat(reported).anyMatch(line -> line.startsWith("Warning: user shop "));
         }
     }
 
@@ -166,7 +167,7 @@ class SwitchoverAdviceIT {
             assertThat(catchThrowableOfType(
                             SwitchoverException.class,
                             () -> SentinelSwitchoverIT.switchTo(servers.uri(), replica, line -> {})))
-                    .hasMessageContainingAll("the user shop ", "it is connected now");
+                    .hasMessageContainingAll("user shop ", "the user is currently connected");
         }
     }
 
@@ -221,7 +222,7 @@ class SwitchoverAdviceIT {
                 LocalRedis.cluster().shards(1).password(SECRET).start()) {
             servers.primary().command("ACL", "SETUSER", "default", ">newer");
             assertThat(refusal(servers.uri()))
-                    .contains("the user default could not log in")
+                    .contains("user default could not authenticate")
                     .doesNotContain("newer");
         }
     }
@@ -253,7 +254,7 @@ class SwitchoverAdviceIT {
             primary.command("CLIENT", "KILL", "TYPE", "replica"); // it announces itself when it connects
 
             String[] words = {
-                "is in step with its primary, but not reached from here",
+                "in sync with its primary, but unreachable from this host",
                 "addressTranslation=" + announced + "=HOST:PORT",
                 "replica-announce-ip"
             };
@@ -282,10 +283,14 @@ class SwitchoverAdviceIT {
                         "127.0.0.1," + i + "," + String.valueOf(i).repeat(40) + ",0,mymaster,127.0.0.1,"
                                 + primary.port() + ",0");
             }
-            String[] words = {"only 3 of 7 sentinels answer", "30 s apart", "SENTINEL RESET mymaster\\; sleep 30\n"};
+            String[] words = {
+                "only 3 of 7 sentinels are reachable", "30 s apart", "SENTINEL RESET mymaster\\; sleep 30\n"
+            };
             until(
                     "the watcher sees it",
-                    () -> Electorate.of(watched.watcher.sentinels()).count().equals("only 3 of 7 sentinels answer"));
+                    () -> Electorate.of(watched.watcher.sentinels())
+                            .count()
+                            .equals("only 3 of 7 sentinels are reachable"));
             assertThat(refusal(watched.servers.uri())).contains(words);
         }
     }

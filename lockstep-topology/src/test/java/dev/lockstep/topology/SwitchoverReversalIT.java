@@ -45,7 +45,7 @@ class SwitchoverReversalIT {
         SwitchoverException failure = catchThrowableOfType(
                 SwitchoverException.class,
                 () -> SentinelSwitchoverIT.switchTo(uri, at(target), line -> {
-                    if (line.contains("Ordering the failover")) {
+                    if (line.contains("Starting the failover")) {
                         target.command("ACL", "SETUSER", "own", "off");
                     }
                 }));
@@ -71,8 +71,8 @@ class SwitchoverReversalIT {
 
                 assertThat(failure)
                         .hasMessageContainingAll(
-                                "The switchover was undone: replica " + at(replicas.get(1)) + " could not follow "
-                                        + at(target),
+                                "The switchover was rolled back: replica " + at(replicas.get(1))
+                                        + " would be unable to replicate from " + at(target),
                                 "WRONGPASS",
                                 at(old) + " is the primary again",
                                 "redis-cli -h 127.0.0.1 -p " + target.port() + " ACL SETUSER");
@@ -104,8 +104,9 @@ class SwitchoverReversalIT {
                 assertThat(failure)
                         .hasMessageContainingAll(
                                 at(target) + " is the primary now, and no acknowledged write was lost",
-                                "replica " + at(old) + " could not follow " + at(target),
-                                "not undone: " + at(old) + " lacks what " + at(target) + " has taken since",
+                                "replica " + at(old) + " would be unable to replicate from " + at(target),
+                                "not rolled back: " + at(old) + " is missing the writes that " + at(target)
+                                        + " has accepted since",
                                 "redis-cli -h 127.0.0.1 -p " + target.port() + " ACL SETUSER");
                 assertThat(failure.changed()).isTrue();
                 assertThat(servers.primary()).isEqualTo(target);
@@ -129,7 +130,8 @@ class SwitchoverReversalIT {
 
                 assertThat(failure)
                         .hasMessageContainingAll(
-                                "The switchover was undone: " + at(replicas.get(1)) + " could not follow " + at(target),
+                                "The switchover was rolled back: " + at(replicas.get(1)) + " could not replicate from "
+                                        + at(target),
                                 at(old) + " is the primary again",
                                 "\"Unable to AUTH\"");
                 assertThat(failure.changed()).as(failure.getMessage()).isFalse();
@@ -153,8 +155,9 @@ class SwitchoverReversalIT {
                 assertThat(failure)
                         .hasMessageContainingAll(
                                 at(target) + " is the primary now, and no acknowledged write was lost",
-                                at(old) + " could not follow " + at(target),
-                                "not undone: " + at(old) + " lacks what " + at(target) + " has taken since");
+                                at(old) + " could not replicate from " + at(target),
+                                "not rolled back: " + at(old) + " is missing the writes that " + at(target)
+                                        + " has accepted since");
                 assertThat(failure.changed()).isTrue();
                 assertThat(servers.primary()).isEqualTo(target);
                 writers.awaitMore();

@@ -97,8 +97,8 @@ class TopologyMonitorIT {
                 assertThatThrownBy(
                                 () -> watcher.awaitPrimary(Duration.ofSeconds(1).toNanos()))
                         .isInstanceOf(TopologyException.class)
-                        .hasMessageContaining("has stood still for 1 s")
-                        .hasMessageNotContaining("Check the addresses");
+                        .hasMessageContaining("has been stalled for 1 s")
+                        .hasMessageNotContaining("Check that the addresses");
             } finally {
                 goOn.complete(null);
             }

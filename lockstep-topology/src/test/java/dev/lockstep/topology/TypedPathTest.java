@@ -30,7 +30,7 @@ class TypedPathTest {
     @CsvSource({"~b/c, /home/a", "$HOME/c, /home/a", "${STATE}, /home/a", "~/c, ?"})
     void what_cannot_be_expanded_stays_with_a_warning(String typed, String home) {
         assertThat(TypedPath.of(typed, folder, home, warnings::add)).hasToString(typed);
-        assertThat(warnings).singleElement().asString().contains(typed, "Write the full path");
+        assertThat(warnings).singleElement().asString().contains(typed, "Specify an absolute path");
     }
 
     @Test

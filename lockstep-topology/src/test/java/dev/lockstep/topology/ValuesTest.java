@@ -57,10 +57,10 @@ class ValuesTest {
                 null,
                 "redis 7.0.15",
                 true);
-        Node replica = new Node(new NodeAddress("b", 2), null, null, false, "nothing listens there", null, true);
+        Node replica = new Node(new NodeAddress("b", 2), null, null, false, "connection refused", null, true);
 
         assertThat(new Topology(3, List.of(new Shard("m", List.of(SlotRange.ALL), 1, primary, List.of(replica)))))
-                .hasToString("Topology 3 [m: a:1 PRIMARY history@100 <- [b:2 (nothing listens there)]]");
+                .hasToString("Topology 3 [m: a:1 PRIMARY history@100 <- [b:2 (connection refused)]]");
         assertThat(primary.position()).isEqualTo(new Position("history", 100));
         assertThat(replica.position()).isNull();
     }

@@ -228,9 +228,7 @@ class SyncCommandIT {
     void whereNothingListensItCannotConnect() {
         Run target = Run.of("sync", "--from", source.uri() + SLOW, "--to", "redis://:s3cret@127.0.0.1:1");
         assertThat(target.code()).isEqualTo(4);
-        assertThat(target.err())
-                .contains("127.0.0.1:1", "nothing listens there")
-                .doesNotContain("s3cret", "\tat ");
+        assertThat(target.err()).contains("127.0.0.1:1", "connection refused").doesNotContain("s3cret", "\tat ");
         Run source = Run.of("sync", "--from", "redis://127.0.0.1:1", "--to", this.target.uri() + SLOW);
         assertThat(source.code()).isEqualTo(4);
         assertThat(source.out()).isEmpty();

@@ -183,7 +183,7 @@ class VerifyIT {
         Run run = Run.of("verify", "--from", source.uri(), "--to", "redis://:s3cret@127.0.0.1:1");
         assertThat(run.code()).isEqualTo(4);
         assertThat(run.out()).isEmpty();
-        assertThat(run.err()).contains("nothing listens there").doesNotContain("s3cret", "\tat ");
+        assertThat(run.err()).contains("connection refused").doesNotContain("s3cret", "\tat ");
     }
 
     @Test

@@ -202,7 +202,7 @@ class StatusIT {
             assertThat(run.code()).isEqualTo(4);
             assertThat(run.out()).isEmpty();
             assertThat(run.err())
-                    .contains("127.0.0.1:" + port, "nothing listens there", "Check the addresses")
+                    .contains("127.0.0.1:" + port, "connection refused", "Check that the addresses")
                     .doesNotContain("s3cret", "\tat ");
         }
     }
@@ -211,7 +211,7 @@ class StatusIT {
     void withAWrongPasswordItCannotConnect() {
         Run run = Run.of("status", redis.uri().replace("s3cret", "wr0ng"));
         assertThat(run.code()).isEqualTo(4);
-        assertThat(run.err()).contains("refuses the credentials").doesNotContain("wr0ng", "\tat ");
+        assertThat(run.err()).contains("authentication failed").doesNotContain("wr0ng", "\tat ");
     }
 
     @Test
@@ -220,7 +220,7 @@ class StatusIT {
         replica.kill();
         try {
             await().untilAsserted(() -> assertThat(Run.of("status", redis.uri()).out())
-                    .contains("127.0.0.1:" + replica.port() + "  down", "nothing listens there"));
+                    .contains("127.0.0.1:" + replica.port() + "  down", "connection refused"));
         } finally {
             replica.restart();
             await().untilAsserted(() -> assertThat(replicaLines()).allMatch(StatusIT::isInStep));
@@ -251,9 +251,9 @@ class StatusIT {
 
             Run run = Run.of("status", uri);
             assertThat(run.code()).isEqualTo(4);
-            assertThat(run.err()).contains("No verified primary", "127.0.0.1:" + primary);
+            assertThat(run.err()).contains("Cannot find a primary", "127.0.0.1:" + primary);
             assertThat(run.out())
-                    .contains("ERROR: \"No verified primary", "nothing listens there")
+                    .contains("ERROR: \"Cannot find a primary", "connection refused")
                     .containsPattern("(?m)^primary +127.0.0.1:" + primary + " +down")
                     .containsPattern("(?m)^replica +127.0.0.1:" + replica + " +up");
 

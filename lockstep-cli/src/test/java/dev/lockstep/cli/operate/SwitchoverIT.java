@@ -46,18 +46,19 @@ class SwitchoverIT {
                     .containsPattern("writes lost +0 ")
                     .doesNotContain("s3cret", "note");
             assertThat(text.err())
-                    .contains("Looking at mymaster", "Writes are held back", at(second) + " is the primary")
-                    .containsSubsequence("Warning: the user leftover could not log in", "Writes are held back")
+                    .contains("Checking mymaster", "Writes are paused", at(second) + " is the primary")
+                    .containsSubsequence("Warning: user leftover could not authenticate", "Writes are paused")
                     .doesNotContain("s3cret");
 
             second.command("ACL", "SETUSER", "default", ">only-here");
             Run lockout = Run.of("switchover", "--to", at(first), redis.uri());
             assertThat(lockout.code()).isEqualTo(1);
-            assertThat(lockout.err()).contains("the user default ", "it is connected now", "--accept-differences");
+            assertThat(lockout.err())
+                    .contains("user default ", "the user is currently connected", "--accept-differences");
 
             Run json = Run.of("switchover", "--json", "--accept-differences", "--to", at(first), redis.uri());
             assertThat(json.code()).as(json.err()).isZero();
-            assertThat(json.err()).contains("Warning: the user default could not log in at " + at(first));
+            assertThat(json.err()).contains("Warning: user default could not authenticate to " + at(first));
             assertThat(json.out().lines()).hasSize(1);
             Released.holds("switchover", json);
             JsonNode done = JsonMapper.shared().readTree(json.out());
@@ -95,7 +96,7 @@ class SwitchoverIT {
         try (LocalDeployment redis = LocalRedis.cluster().password("s3cret").start()) {
             Run which = Run.of("switchover", redis.uri());
             assertThat(which.code()).isEqualTo(1);
-            assertThat(which.err()).contains("the cluster has 3 shards; say which replica shall be primary");
+            assertThat(which.err()).contains("the cluster has 3 shards; specify the replica to promote");
 
             LocalServer replica = redis.replicas(redis.primary(0)).get(0);
             Run run = Run.of("switchover", "--to", at(replica), redis.uri());
@@ -115,12 +116,12 @@ class SwitchoverIT {
             try (Child child = Child.start(temp, Map.of(), "switchover", "--to", at(target), redis.uri())) {
                 await().atMost(Duration.ofSeconds(30))
                         .untilAsserted(() -> assertThat(child.err())
-                                .contains("Waiting until every sentinel has seen the priorities"));
+                                .contains("Waiting for all sentinels to pick up the new priorities"));
                 assertThat(target.command("CONFIG", "GET", "replica-priority").toString())
                         .contains("99");
                 assertThat(child.end("INT")).isEqualTo(130);
                 assertThat(child.line()).isNull();
-                assertThat(child.err()).contains("it was stopped", "All is as it was before");
+                assertThat(child.err()).contains("the operation was cancelled", "Nothing was changed");
             }
             assertThat(target.command("CONFIG", "GET", "replica-priority").toString())
                     .contains("100");
@@ -133,6 +134,6 @@ class SwitchoverIT {
     void whereNothingListensItCannotConnect() {
         Run run = Run.of("switchover", "redis-sentinel://:s3cret@127.0.0.1:1#mymaster");
         assertThat(run.code()).isEqualTo(4);
-        assertThat(run.err()).contains("nothing listens there").doesNotContain("s3cret", "\tat ");
+        assertThat(run.err()).contains("connection refused").doesNotContain("s3cret", "\tat ");
     }
 }

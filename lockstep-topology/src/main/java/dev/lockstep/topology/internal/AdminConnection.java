@@ -1,8 +1,8 @@
 package dev.lockstep.topology.internal;
 
+import dev.lockstep.topology.Message;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisCommandInterruptedException;
-import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.api.StatefulRedisConnection;
@@ -51,10 +51,10 @@ public final class AdminConnection {
     private static final Executor RETRY_EXECUTOR =
             CompletableFuture.delayedExecutor(RETRY_DELAY_NANOS, TimeUnit.NANOSECONDS);
 
-    private final String server;
+    private final Message server;
     private final Supplier<CompletionStage<StatefulRedisConnection<String, String>>> opener;
     private final Duration timeout;
-    private final Function<Throwable, String> failureDescriber;
+    private final Function<Throwable, Message> failureDescriber;
     private @Nullable CompletableFuture<StatefulRedisConnection<String, String>> connectionFuture;
 
     /**
@@ -69,6 +69,15 @@ public final class AdminConnection {
             Supplier<CompletionStage<StatefulRedisConnection<String, String>>> opener,
             Duration timeout,
             Function<Throwable, String> failureDescriber) {
+        this(Message.verbatim(server), opener, timeout, failureDescriber.andThen(Message::verbatim));
+    }
+
+    /** As the other constructor, with texts that can be translated. */
+    public AdminConnection(
+            Message server,
+            Supplier<CompletionStage<StatefulRedisConnection<String, String>>> opener,
+            Duration timeout,
+            Function<Throwable, Message> failureDescriber) {
         this.server = server;
         this.opener = opener;
         this.timeout = timeout;
@@ -82,6 +91,12 @@ public final class AdminConnection {
      */
     public <T> CompletableFuture<T> query(
             Function<RedisAsyncCommands<String, String>, CompletionStage<T>> commands, Function<String, T> fallback) {
+        return queryMessage(commands, reason -> fallback.apply(reason.toString()));
+    }
+
+    /** As {@link #query}, with a reason that can be translated. */
+    public <T> CompletableFuture<T> queryMessage(
+            Function<RedisAsyncCommands<String, String>, CompletionStage<T>> commands, Function<Message, T> fallback) {
         return connection()
                 .thenCompose(open -> commands.apply(open.async()))
                 .orTimeout(timeout.toNanos(), TimeUnit.NANOSECONDS)
@@ -205,8 +220,8 @@ public final class AdminConnection {
         try {
             return reply.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
         } catch (TimeoutException e) {
-            throw new RedisCommandTimeoutException(
-                    this + " did not answer " + commandName(command) + " within " + timeout.toMillis() + " ms");
+            throw new Failures.TimedOut(
+                    Message.of("topology.command.timeout", server, commandName(command), timeout.toMillis()));
         } catch (ExecutionException e) {
             throw translateFailure(e, command);
         } catch (InterruptedException e) {
@@ -219,15 +234,16 @@ public final class AdminConnection {
     public RedisException translateFailure(Throwable failure, String... command) {
         String reply = ErrorReplies.of(failure);
         if (reply != null) {
-            String permissionHint = ErrorCode.of(reply) == ErrorCode.NOPERM
-                    ? "; grant its user +"
-                            + commandName(command).replace(' ', '|').toLowerCase(Locale.ROOT)
-                    : "";
-            return new RedisCommandExecutionException(
-                    this + " answered " + commandName(command) + " with: " + reply + permissionHint, failure);
+            String permission = commandName(command).replace(' ', '|').toLowerCase(Locale.ROOT);
+            return new Failures.Rejected(
+                    ErrorCode.of(reply) == ErrorCode.NOPERM
+                            ? Message.of("topology.command.forbidden", server, commandName(command), reply, permission)
+                            : Message.of("topology.command.rejected", server, commandName(command), reply),
+                    failure);
         }
-        return new RedisConnectionException(
-                this + " could not be asked " + commandName(command) + ": " + failureDescriber.apply(failure), failure);
+        return new Failures.ConnectionFailed(
+                Message.of("topology.command.not-sent", server, commandName(command), failureDescriber.apply(failure)),
+                failure);
     }
 
     /** The command's name without its arguments, which would not help a reader, or would show secrets. */
@@ -237,7 +253,7 @@ public final class AdminConnection {
 
     @Override
     public String toString() {
-        return server;
+        return server.toString();
     }
 
     public CompletableFuture<Void> close() {

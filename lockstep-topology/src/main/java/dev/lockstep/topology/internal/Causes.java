@@ -1,5 +1,6 @@
 package dev.lockstep.topology.internal;
 
+import dev.lockstep.topology.Message;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -35,6 +36,12 @@ public final class Causes {
     public static String rootMessage(Throwable failure) {
         List<Throwable> chain = of(failure);
         return message(chain.get(chain.size() - 1));
+    }
+
+    /** The translatable form of {@link #rootMessage}. */
+    public static Message localizableRootMessage(Throwable failure) {
+        List<Throwable> chain = of(failure);
+        return Message.from(chain.get(chain.size() - 1));
     }
 
     /** The exception's message as a user should read it, or the name of its class if it has none. */

@@ -1,5 +1,7 @@
 package dev.lockstep.topology.internal;
 
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import io.netty.resolver.AddressResolver;
 import io.netty.resolver.AddressResolverGroup;
 import io.netty.resolver.DefaultAddressResolverGroup;
@@ -125,8 +127,8 @@ record DnsLookup(AddressResolver<?> resolver, Executor executor) {
     }
 
     /** Netty's own text for a timeout has several lines of packet fields. */
-    private static String describe(Throwable failure) {
-        return isUnanswered(failure) ? "no name server gives an answer" : Causes.rootMessage(failure);
+    private static Message describe(Throwable failure) {
+        return isUnanswered(failure) ? Message.of("topology.dns.no-response") : Causes.localizableRootMessage(failure);
     }
 
     static UnknownHostException unknownHost(String name, @Nullable Throwable failure) {
@@ -134,7 +136,9 @@ record DnsLookup(AddressResolver<?> resolver, Executor executor) {
         if (reported != null && !isUnanswered(reported)) {
             return reported;
         }
-        return new UnknownHostException(
-                "DNS cannot resolve " + name + (failure == null ? "" : ": " + describe(failure)));
+        return new Failures.UnknownHost(Message.join(
+                Separator.COLON,
+                Message.of("topology.dns.unresolved", name),
+                failure == null ? Message.EMPTY : describe(failure)));
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.topology.internal;
 
+import dev.lockstep.topology.Message;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
@@ -39,14 +40,14 @@ public final class FileText {
     }
 
     /** A user-facing reason why a file cannot be read. */
-    public static String describeFailure(IOException failure) {
+    public static Message describeFailure(IOException failure) {
         if (failure instanceof NoSuchFileException) {
-            return "there is no such file";
+            return Message.of("topology.file.not-found");
         }
         if (failure instanceof AccessDeniedException) {
-            return "this process may not read it";
+            return Message.of("topology.file.access-denied");
         }
-        return String.valueOf(failure.getMessage());
+        return Message.verbatim(String.valueOf(failure.getMessage()));
     }
 
     private static boolean startsWith(byte[] bytes, int... prefix) {

@@ -1,5 +1,6 @@
 package dev.lockstep.topology.internal;
 
+import dev.lockstep.topology.Message;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -35,7 +36,7 @@ final class HostAddresses {
     /** Whether connections must wait for a lookup, however slow it is. */
     private boolean lookupRequired;
     /** Why the last lookup has failed, unless the name does not exist. */
-    private @Nullable String lookupError;
+    private @Nullable Message lookupError;
 
     HostAddresses(String host) {
         this.host = host;
@@ -93,7 +94,7 @@ final class HostAddresses {
 
     synchronized void onResolved(List<InetAddress> answer) {
         if (lookupError != null && !addresses.isEmpty()) {
-            LOG.info("DNS resolves {} again", host);
+            LOG.info("DNS lookup of {} succeeded again", host);
         }
         addresses = List.copyOf(answer);
         failedAtNanos.keySet().removeIf(failed -> !addresses.contains(failed.getAddress()));
@@ -108,13 +109,13 @@ final class HostAddresses {
         onResolved(List.of());
     }
 
-    synchronized void onLookupFailed(String error, long startedAtNanos) {
+    synchronized void onLookupFailed(Message error, long startedAtNanos) {
         if (!degraded && startedAtNanos != lookupStartedAtNanos && !addresses.isEmpty()) {
             return; // a later lookup has succeeded, or will report its own failure
         }
         if (lookupError == null && !addresses.isEmpty()) {
             LOG.warn(
-                    "DNS fails for {} ({}). Connections go to its last known address, {}, and cannot follow a change of it",
+                    "DNS lookup of {} failed ({}). Using the last known address, {}; address changes will not be detected",
                     host,
                     error,
                     format(addresses));
@@ -155,15 +156,21 @@ final class HostAddresses {
     }
 
     /** What a message about a failed connection should add, in parentheses after a space; empty if DNS played no part. */
-    synchronized String describe(int port) {
+    synchronized Message describe(int port) {
         if (!degraded) {
             List<InetAddress> failed = addresses.stream()
                     .filter(address -> failedAtNanos.containsKey(new InetSocketAddress(address, port)))
                     .toList();
-            return addresses.size() > 1 && !failed.isEmpty() ? " (at " + format(failed) + ")" : "";
+            return addresses.size() > 1 && !failed.isEmpty()
+                    ? Message.of("topology.dns.tried", format(failed))
+                    : Message.EMPTY;
         }
-        String cause = lookupError == null ? "DNS has not answered" : "DNS fails: " + lookupError;
-        return " (" + cause + (addresses.isEmpty() ? "" : "; its last known address is " + format(addresses)) + ")";
+        Message cause = lookupError == null
+                ? Message.of("topology.dns.pending")
+                : Message.of("topology.dns.failed", lookupError);
+        return addresses.isEmpty()
+                ? Message.of("topology.dns.details", cause)
+                : Message.of("topology.dns.details-with-address", cause, format(addresses));
     }
 
     private static String format(List<InetAddress> addresses) {

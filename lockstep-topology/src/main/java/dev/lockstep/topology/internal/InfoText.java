@@ -1,5 +1,6 @@
 package dev.lockstep.topology.internal;
 
+import dev.lockstep.topology.Message;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -45,8 +46,7 @@ public record InfoText(String command, String text) {
     public String required(String name) {
         String value = field(name);
         if (value == null || value.isEmpty()) {
-            throw new IllegalArgumentException(
-                    command + " has no " + name + "; expected the answer of a data node to a user who may run INFO");
+            throw new Failures.InvalidInput(Message.of("topology.reply.missing-field", command, name), null);
         }
         return value;
     }
@@ -61,7 +61,7 @@ public record InfoText(String command, String text) {
         try {
             return Long.parseLong(value);
         } catch (NumberFormatException e) {
-            throw new IllegalArgumentException(command + " says " + name + ":" + value + "; expected a number", e);
+            throw new Failures.InvalidInput(Message.of("topology.reply.not-a-number", command, name, value), e);
         }
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.topology.internal;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.DefaultClientResources;
@@ -138,8 +139,13 @@ public final class NameResolver extends AddressResolverGroup<InetSocketAddress> 
 
     /** For the end of a message about a failed connection: a failure of DNS, or the addresses that were tried. Mostly empty. */
     public static String describe(NodeAddress node) {
+        return describeMessage(node).toString();
+    }
+
+    /** The translatable form of {@link #describe}. */
+    public static Message describeMessage(NodeAddress node) {
         return Hosts.isIpLiteral(node.host()) || node.isLoopback()
-                ? ""
+                ? Message.EMPTY
                 : addressesOf(node.host()).describe(node.port());
     }
 

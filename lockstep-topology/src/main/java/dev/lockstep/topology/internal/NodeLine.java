@@ -1,5 +1,6 @@
 package dev.lockstep.topology.internal;
 
+import dev.lockstep.topology.Message;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -87,20 +88,18 @@ public record NodeLine(
     /** The error for a line with a word that cannot be understood. */
     public static IllegalArgumentException parseError(String line, IllegalArgumentException cause) {
         String excerpt = line.length() > 120 ? line.substring(0, 120) + "…" : line;
-        return new IllegalArgumentException(
-                "CLUSTER NODES says \"" + excerpt + "\", which cannot be read (" + cause.getMessage()
-                        + "); expected id, address, flags, primary, times, epoch, link and slots",
-                cause);
+        return new Failures.InvalidInput(
+                Message.of("topology.reply.invalid-node-line", excerpt, cause.getMessage()), cause);
     }
 
     /** The fields are: ID, address, flags, primary ID, ping sent, pong received, epoch, link state, and then the slots. */
     private static NodeLine parseFields(String[] fields) {
         if (fields.length < FIRST_SLOT_FIELD) {
-            throw new IllegalArgumentException("it has " + fields.length + " words");
+            throw new IllegalArgumentException("too few fields: " + fields.length);
         }
         long epoch = Long.parseLong(fields[6]);
         if (epoch < 0) {
-            throw new IllegalArgumentException("epoch " + epoch);
+            throw new IllegalArgumentException("invalid epoch " + epoch);
         }
         NodeLine line = new NodeLine(
                 fields[0],
@@ -138,7 +137,7 @@ public record NodeLine(
         int dash = field.indexOf('-');
         boolean isMigrating = field.startsWith("->-", dash);
         if (!field.endsWith("]") || !(isMigrating || field.startsWith("-<-", dash))) {
-            throw new IllegalArgumentException("moving slot " + field);
+            throw new IllegalArgumentException("invalid slot migration " + field);
         }
         int slot = Integer.parseInt(field.substring(1, dash));
         (isMigrating ? migrating : importing).put(slot, field.substring(dash + 3, field.length() - 1));

@@ -29,7 +29,7 @@ class AdminConnectionTest {
                 "h:1", () -> failing(new RedisException(message)), Duration.ofSeconds(5), Causes::rootMessage);
 
         assertThatThrownBy(() -> connection.execute("CLIENT", "PAUSE", "1"))
-                .hasMessage("h:1 could not be asked CLIENT PAUSE: " + message);
+                .hasMessage("cannot run CLIENT PAUSE on h:1: " + message);
         assertThat(tries).hasValue(expected);
     }
 

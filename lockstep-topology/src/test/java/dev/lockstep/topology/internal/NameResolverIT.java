@@ -73,7 +73,7 @@ class NameResolverIT {
 
         await().until(() -> {
             assertThat(resolve()).isEqualTo("127.0.0.2");
-            return describe().equals(" (DNS has not answered; its last known address is 127.0.0.2)");
+            return describe().equals(" (DNS lookup still pending; last known address: 127.0.0.2)");
         });
     }
 
@@ -87,7 +87,7 @@ class NameResolverIT {
         dns.fail(failure);
         await().until(() -> {
             assertThat(resolve()).isEqualTo("127.0.0.2");
-            return describe().startsWith(" (DNS fails: ");
+            return describe().startsWith(" (DNS lookup failed: ");
         });
 
         dns.answer("127.0.0.3");
@@ -124,7 +124,8 @@ class NameResolverIT {
         dns.fail(NameServer.SILENT);
 
         assertThatThrownBy(() -> TopologyWatcher.open(Deployment.parse("redis://" + name), resources))
-                .hasMessageContaining("its host name does not resolve (DNS fails: no name server gives an answer)");
+                .hasMessageContaining(
+                        "cannot resolve the host name (DNS lookup failed: no response from any name server)");
     }
 
     @Test
@@ -166,7 +167,7 @@ class NameResolverIT {
             Deployment deployment = Deployment.parse("redis://" + name + ":" + reserved.getLocalPort());
 
             assertThatThrownBy(() -> TopologyWatcher.open(deployment, resources))
-                    .hasMessageContaining("(connection refused) (at 127.0.0.2, 127.0.0.3)");
+                    .hasMessageContaining("connection refused (tried 127.0.0.2, 127.0.0.3)");
         }
     }
 }

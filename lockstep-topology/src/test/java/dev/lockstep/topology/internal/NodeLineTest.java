@@ -49,6 +49,6 @@ class NodeLineTest {
     void refuses_a_word_that_names_no_slots(String word) {
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> NodeLine.parseAll(OWN + word))
-                .withMessageStartingWith("CLUSTER NODES says \"" + OWN + word + "\"");
+                .withMessageStartingWith("Cannot parse the CLUSTER NODES line \"" + OWN + word + "\"");
     }
 }

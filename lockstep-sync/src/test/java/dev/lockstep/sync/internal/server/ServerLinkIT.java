@@ -206,7 +206,7 @@ class ServerLinkIT {
             user.set(null);
             assertThatThrownBy(() ->
                             opener.open(LOOPS, node, "link-test", listener).join())
-                    .hasMessageContaining("the provider of credentials failed")
+                    .hasMessageContaining("the credentials provider failed")
                     .hasMessageContaining("no token");
         }
     }

@@ -16,8 +16,8 @@ import java.util.regex.Pattern;
 record AddressTranslation(List<Entry> entries) implements UnaryOperator<NodeAddress> {
 
     private static final Pattern HOST_AND_PORT = Pattern.compile("(?:\\[([^\\]]+)]|([^:\\[\\]=]+))(?::(\\d{1,5}))?");
-    private static final String FORMAT_HINT = "; expected ANNOUNCED=REACHED, several with commas between them, such as"
-            + " 10.0.0.5:6379=localhost:7001, or *=localhost for all hosts and the same ports";
+    private static final String FORMAT_HINT = "; expected comma-separated ANNOUNCED=REACHED pairs, such as"
+            + " 10.0.0.5:6379=localhost:7001, or *=localhost to map all hosts and keep their ports";
     private static final int ANY_PORT = 0;
     private static final String ANY_HOST = "*";
 
@@ -27,7 +27,7 @@ record AddressTranslation(List<Entry> entries) implements UnaryOperator<NodeAddr
             Matcher matcher = HOST_AND_PORT.matcher(text.strip());
             if (!matcher.matches()) {
                 throw new IllegalArgumentException(
-                        "addressTranslation has '" + text + "' for an address" + FORMAT_HINT);
+                        "Invalid address '" + text + "' in addressTranslation" + FORMAT_HINT);
             }
             String host = matcher.group(1) == null ? matcher.group(2) : matcher.group(1);
             return new HostAndPort(
@@ -56,11 +56,12 @@ record AddressTranslation(List<Entry> entries) implements UnaryOperator<NodeAddr
         for (String part : text.split(",", -1)) {
             String[] sides = part.split("=", -1);
             if (sides.length != 2) {
-                throw new IllegalArgumentException("addressTranslation has the entry '" + part + "'" + FORMAT_HINT);
+                throw new IllegalArgumentException("Invalid entry '" + part + "' in addressTranslation" + FORMAT_HINT);
             }
             Entry entry = new Entry(HostAndPort.parse(sides[0]), HostAndPort.parse(sides[1]));
             if (entry.reached.host.equals(ANY_HOST)) {
-                throw new IllegalArgumentException("addressTranslation has * after the =" + FORMAT_HINT);
+                throw new IllegalArgumentException(
+                        "addressTranslation does not allow * on the right side of =" + FORMAT_HINT);
             }
             entries.add(entry);
         }

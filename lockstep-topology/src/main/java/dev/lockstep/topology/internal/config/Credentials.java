@@ -1,6 +1,7 @@
 package dev.lockstep.topology.internal.config;
 
-import io.lettuce.core.RedisConnectionException;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.internal.Failures;
 import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.RedisCredentialsProvider;
 import io.lettuce.core.RedisURI;
@@ -22,9 +23,9 @@ import reactor.core.scheduler.Schedulers;
 public record Credentials(RedisCredentialsProvider provider, boolean isApplicationProvided) {
 
     /** The application's provider gave no credentials. It has no cause, because messages show the innermost exception. */
-    public static final class Failure extends RedisConnectionException {
-        Failure(String text) {
-            super(text);
+    public static final class Failure extends Failures.ConnectionFailed {
+        Failure(Message message) {
+            super(message, null);
         }
     }
 
@@ -110,15 +111,14 @@ public record Credentials(RedisCredentialsProvider provider, boolean isApplicati
             return Mono.defer(provider::resolveCredentials)
                     .timeout(timeout)
                     .onErrorMap(this::failure)
-                    .switchIfEmpty(Mono.error(() -> new Failure("the provider of credentials gave none")));
+                    .switchIfEmpty(Mono.error(() -> new Failure(Message.of("topology.credentials.none"))));
         }
 
         private Failure failure(Throwable cause) {
             Failure failure = new Failure(
                     cause instanceof TimeoutException
-                            ? "the provider of credentials gave none within " + timeout.toMillis()
-                                    + " ms; have it keep them, or give a longer connectTimeout"
-                            : "the provider of credentials failed (" + cause + ")");
+                            ? Message.of("topology.credentials.timeout", timeout.toMillis())
+                            : Message.of("topology.credentials.failed", cause));
             failure.addSuppressed(cause);
             return failure;
         }

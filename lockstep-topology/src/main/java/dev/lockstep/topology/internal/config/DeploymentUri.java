@@ -64,7 +64,7 @@ public record DeploymentUri(String uri) {
 
     private static final String EXPECTED_FORMATS =
             "redis://host:6379, redis-sentinel://host:26379,host:26379#mymaster or"
-                    + " redis-cluster://host:6379 (rediss… for TLS; valkey… is the same)";
+                    + " redis-cluster://host:6379 (rediss… for TLS; valkey… is an alias)";
 
     /** The content of a URI: a filled builder, and the settings for which the builder has no public setter. */
     public record Parsed(
@@ -79,7 +79,7 @@ public record DeploymentUri(String uri) {
         String scheme = colon < 0 ? "" : uri.substring(0, colon).toLowerCase(Locale.ROOT);
         Matcher schemeMatcher = SCHEME.matcher(scheme);
         if (!schemeMatcher.matches()) {
-            throw invalidUri((colon < 0 ? "it has no scheme" : "its scheme is " + printable(scheme)) + "; expected "
+            throw invalidUri((colon < 0 ? "missing scheme" : "unknown scheme " + printable(scheme)) + "; expected "
                     + EXPECTED_FORMATS);
         }
         boolean tls = !schemeMatcher.group(1).isEmpty();
@@ -99,23 +99,23 @@ public record DeploymentUri(String uri) {
         // An @ here suggests a password with an unescaped delimiter. Host and path would be pieces of it, and error
         // messages would leak them.
         if ((path + fragment + (OPTIONS.containsAll(optionNames) ? "" : query)).indexOf('@') >= 0) {
-            throw invalidUri("a password seems to contain one of / ? #; write these as %2F, %3F, %23");
+            throw invalidUri("a password appears to contain /, ? or #; encode these characters as %2F, %3F, %23");
         }
 
         Deployment.Builder builder = Deployment.builder(mode);
         List<NodeAddress> seeds =
                 parseHosts(authority.substring(at + 1), mode == Deployment.Mode.SENTINEL ? 26379 : 6379);
         if (mode == Deployment.Mode.STANDALONE && seeds.size() > 1) {
-            throw new IllegalArgumentException(
-                    "redis:// takes one server, but " + seeds.size()
-                            + " are given; use redis-sentinel:// for sentinels, redis-cluster:// for a cluster, or the option readerEndpoint");
+            throw new IllegalArgumentException("redis:// accepts only one server, but " + seeds.size()
+                    + " were specified; use redis-sentinel:// for sentinels,"
+                    + " redis-cluster:// for a cluster, or the option readerEndpoint");
         }
         Map<String, String> options = parseOptions(query);
         builder.seeds(seeds);
         String reader = options.get("readerEndpoint");
         if (reader != null && mode != Deployment.Mode.STANDALONE) {
-            throw invalidUri(
-                    "readerEndpoint is only for redis://; sentinels and clusters name their replicas themselves");
+            throw invalidUri("readerEndpoint applies only to redis://; with Sentinel or"
+                    + " Redis Cluster, replicas are discovered automatically");
         }
         if (reader != null) {
             List<NodeAddress> readers = parseHosts(reader, seeds.get(0).port());
@@ -160,7 +160,7 @@ public record DeploymentUri(String uri) {
             return loginFromFile(user, "passwordFile", file);
         } else {
             throw invalidUri(
-                    "it has both a password and passwordFile; give one of them. To name only a user, write user:@host");
+                    "a password and passwordFile are mutually exclusive. To specify only a user, write user:@host");
         }
     }
 
@@ -183,7 +183,7 @@ public record DeploymentUri(String uri) {
 
     private static void rejectInlineSecret(@Nullable String value, String name) {
         if (value != null) {
-            throw invalidUri("it has both " + name + " and " + name + "File; give one of them");
+            throw invalidUri(name + " and " + name + "File are mutually exclusive");
         }
     }
 
@@ -225,8 +225,10 @@ public record DeploymentUri(String uri) {
         }
         if (segments.size() > 1
                 || (!segments.isEmpty() && !NUMBER.matcher(segments.get(0)).matches())) {
-            throw invalidUri("its path is not /number of a database"
-                    + (mode == Deployment.Mode.SENTINEL ? ", /name or /name/number" : ""));
+            throw invalidUri("the path must be /<database number>"
+                    + (mode == Deployment.Mode.SENTINEL
+                            ? ", /<primary name> or /<primary name>/<database number>"
+                            : ""));
         }
         if (!segments.isEmpty()) {
             builder.database(Integer.parseInt(segments.get(0)));
@@ -234,7 +236,7 @@ public record DeploymentUri(String uri) {
         for (String other : new String[] {fragment, sentinelMasterId}) {
             if (other != null && !other.isEmpty()) {
                 if (name != null && !name.equals(other)) {
-                    throw invalidUri("it names two primaries, " + name + " and " + other + "; give one");
+                    throw invalidUri("conflicting primary names " + name + " and " + other + "; specify only one");
                 }
                 name = other;
             }
@@ -257,20 +259,20 @@ public record DeploymentUri(String uri) {
             int end = text.indexOf(']');
             if (end < 0 || (end + 1 < text.length() && text.charAt(end + 1) != ':')) {
                 throw invalidUri(
-                        "an IPv6 address in it has no closing bracket or no colon after it; expected [::1]:6379");
+                        "an IPv6 address is missing its closing bracket or the colon before the port; expected [::1]:6379");
             }
             host = text.substring(1, end);
             port = end + 1 < text.length() ? text.substring(end + 2) : "";
         } else {
             int colon = text.indexOf(':');
             if (colon >= 0 && colon != text.lastIndexOf(':')) {
-                throw invalidUri("a host in it has more than one colon; write IPv6 addresses in brackets: [::1]:6379");
+                throw invalidUri("a host contains more than one colon; enclose IPv6 addresses in brackets: [::1]:6379");
             }
             host = before(text, ':');
             port = after(text, ':');
         }
         if (host.isEmpty()) {
-            throw invalidUri("a host in it is empty; expected " + EXPECTED_FORMATS);
+            throw invalidUri("missing host; expected " + EXPECTED_FORMATS);
         }
         if (!port.isEmpty() && !NUMBER.matcher(port).matches()) {
             throw invalidUri("the port of host " + printable(host) + " is not a number from 1 to 65535");
@@ -294,14 +296,14 @@ public record DeploymentUri(String uri) {
             String name = before(part, '=');
             if (!OPTIONS.contains(name)) {
                 throw invalidUri(
-                        "it has an unknown option " + printable(name) + "; known are " + String.join(", ", OPTIONS));
+                        "unknown option " + printable(name) + "; valid options are " + String.join(", ", OPTIONS));
             }
             String value = percentDecode(after(part, '='), name);
             if (value == null || value.isEmpty()) {
-                throw invalidUri("its option " + name + " has no value");
+                throw invalidUri("option " + name + " has no value");
             }
             if (options.put(name, value) != null) {
-                throw invalidUri("its option " + name + " is given twice");
+                throw invalidUri("option " + name + " is specified twice");
             }
         }
         return options;
@@ -314,8 +316,8 @@ public record DeploymentUri(String uri) {
         }
         Matcher matcher = DURATION.matcher(text);
         if (!matcher.matches() || matcher.group(1).chars().allMatch(c -> c == '0')) {
-            throw invalidUri("its option " + name + " is " + printable(text)
-                    + "; expected a number above zero with a unit of ms, s, m or h, such as 250ms");
+            throw invalidUri("option " + name + " is " + printable(text)
+                    + "; expected a positive number with a unit of ms, s, m or h, such as 250ms");
         }
         long number = Long.parseLong(matcher.group(1));
         return switch (matcher.group(2)) {
@@ -333,7 +335,8 @@ public record DeploymentUri(String uri) {
         if (settings == null) {
             for (String option : options.keySet()) {
                 if (TLS_OPTIONS.contains(option)) {
-                    throw invalidUri("its option " + option + " is about TLS, but its scheme is not; use rediss…://");
+                    throw invalidUri(
+                            "option " + option + " requires TLS, but the scheme does not enable it; use rediss…://");
                 }
             }
         }
@@ -350,7 +353,7 @@ public record DeploymentUri(String uri) {
             rejectInlineSecret(password, "keyPassword");
         }
         if ((password != null || file != null) && !options.containsKey("keyFile")) {
-            throw invalidUri("it has the password of a key, but no keyFile");
+            throw invalidUri("a key password is specified without keyFile");
         }
         return file == null ? () -> password : secretFile("keyPasswordFile", file)::read;
     }
@@ -359,14 +362,14 @@ public record DeploymentUri(String uri) {
         return switch (text.toLowerCase(Locale.ROOT)) {
             case "yes", "true", "on", "1" -> true;
             case "no", "false", "off", "0" -> false;
-            default -> throw invalidUri("its option " + option + " is " + printable(text) + "; expected yes or no");
+            default -> throw invalidUri("option " + option + " is " + printable(text) + "; expected yes or no");
         };
     }
 
     private static Tls parseTls(Map<String, String> options) {
         String verify = options.getOrDefault("verifyPeer", "full").toUpperCase(Locale.ROOT);
         if (!Set.of("FULL", "CA", "NONE").contains(verify)) {
-            throw invalidUri("its option verifyPeer is " + printable(verify) + "; expected full, ca or none");
+            throw invalidUri("option verifyPeer is " + printable(verify) + "; expected full, ca or none");
         }
         return new Tls(
                 SslVerifyMode.valueOf(verify),
@@ -385,7 +388,7 @@ public record DeploymentUri(String uri) {
             // Like Path.of, but expands a leading ~.
             return TypedPath.of(name);
         } catch (InvalidPathException e) {
-            throw new IllegalArgumentException(option + " is not a file name: " + e.getReason(), e);
+            throw new IllegalArgumentException(option + " is not a valid file name: " + e.getReason(), e);
         }
     }
 
@@ -403,7 +406,7 @@ public record DeploymentUri(String uri) {
                 int low = i + 2 < bytes.length ? Character.digit(bytes[i + 2], 16) : -1;
                 if (high < 0 || low < 0) {
                     throw invalidUri(
-                            "a % in its " + part + " is not followed by two hexadecimal digits; write % as %25");
+                            "a % in the " + part + " is not followed by two hexadecimal digits; write % as %25");
                 }
                 out[length++] = (byte) (high << 4 | low);
                 i += 2;
@@ -431,7 +434,7 @@ public record DeploymentUri(String uri) {
     }
 
     private static IllegalArgumentException invalidUri(String reason) {
-        return new IllegalArgumentException("The deployment URI cannot be read: " + reason);
+        return new IllegalArgumentException("Invalid Redis URI: " + reason);
     }
 
     public static String format(Deployment deployment, Login login, Login sentinelLogin) {

@@ -45,7 +45,7 @@ final class PasswordFile {
             String message = String.valueOf(e.getMessage());
             if (!message.equals(lastWarning)) {
                 lastWarning = message;
-                LOG.warn("{}. Lockstep keeps the previous password", message);
+                LOG.warn("{}. Continuing with the previous password", message);
             }
         }
         return cached();

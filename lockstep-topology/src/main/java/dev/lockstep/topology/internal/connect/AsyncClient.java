@@ -94,7 +94,7 @@ public class AsyncClient extends LentClient {
 
         @Override
         public RedisCommands<K, V> sync() {
-            throw new UnsupportedOperationException("This connection is used asynchronously only");
+            throw new UnsupportedOperationException("This connection supports only the asynchronous API");
         }
     }
 }

@@ -1,46 +1,48 @@
 package dev.lockstep.topology.internal.connect;
 
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 
 /**
  * The kind of a connection, used to word its error messages: to a sentinel or a data node, with or without TLS.
  *
  * @param tlsMismatchHint advice on how to change the URI if the server expects the opposite of {@code tls}
  */
-public record ConnectionStyle(boolean sentinel, boolean tls, String tlsMismatchHint) {
+public record ConnectionStyle(boolean sentinel, boolean tls, Message tlsMismatchHint) {
     /* Sentinels and data nodes may differ in TLS. Lockstep contacts a data node only after a sentinel has answered. So the sentinels'
      * setting is right, and the advice must keep it. */
 
     public static ConnectionStyle toDataNode(Deployment deployment) {
         boolean tls = deployment.tls() != null;
         if (deployment.mode() != Deployment.Mode.SENTINEL) {
-            return new ConnectionStyle(false, tls, tls ? "use redis…:// without the second s" : "use rediss…://");
+            return new ConnectionStyle(
+                    false,
+                    tls,
+                    tls ? Message.of("topology.tls.use-plain-scheme") : Message.of("topology.tls.use-tls-scheme"));
         }
         boolean sentinelTls = deployment.sentinelTls() != null;
-        String scheme = tls ? "use redis-sentinel://" : "use rediss-sentinel://";
-        // The hint flips the scheme's TLS. If the sentinels' setting differed, it now matches the scheme and
-        // sentinelTls can go; otherwise sentinelTls must preserve it.
-        String sentinelOption;
+        String scheme = tls ? "redis-sentinel://" : "rediss-sentinel://";
+        Message hint;
         if (tls != sentinelTls) {
-            sentinelOption = " without sentinelTls";
+            hint = Message.of("topology.tls.scheme-alone", scheme);
         } else if (sentinelTls) {
-            sentinelOption = " with sentinelTls=yes, since the sentinels have TLS";
+            hint = Message.of("topology.tls.scheme-with-sentinel-tls", scheme);
         } else {
-            sentinelOption = " with sentinelTls=no, since the sentinels have none";
+            hint = Message.of("topology.tls.scheme-without-sentinel-tls", scheme);
         }
-        return new ConnectionStyle(false, tls, scheme + sentinelOption);
+        return new ConnectionStyle(false, tls, hint);
     }
 
     public static ConnectionStyle toSentinel(Deployment deployment) {
         boolean tls = deployment.sentinelTls() != null;
         if (tls != (deployment.tls() != null)) {
-            return new ConnectionStyle(true, tls, "leave out sentinelTls");
+            return new ConnectionStyle(true, tls, Message.of("topology.tls.remove-sentinel-tls"));
         }
         return new ConnectionStyle(
                 true,
                 tls,
                 tls
-                        ? "add sentinelTls=no, or if the data nodes have no TLS either, use redis-sentinel://"
-                        : "use rediss-sentinel://, or if the data nodes have no TLS, add sentinelTls=yes");
+                        ? Message.of("topology.tls.disable-for-sentinels")
+                        : Message.of("topology.tls.enable-for-sentinels"));
     }
 }

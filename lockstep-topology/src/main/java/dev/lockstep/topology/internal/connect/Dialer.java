@@ -94,7 +94,9 @@ public final class Dialer {
                         return CompletableFuture.failedFuture(failure);
                     }
                     effectiveDeployment = noHandshake;
-                    LOG.debug("{} rejects the handshake, and is treated as a proxy: no HELLO, CLIENT or INFO", address);
+                    LOG.debug(
+                            "{} rejected the handshake; treating it as a proxy and not sending HELLO, CLIENT or INFO",
+                            address);
                     detectionDone = true;
                     return connect(address);
                 });

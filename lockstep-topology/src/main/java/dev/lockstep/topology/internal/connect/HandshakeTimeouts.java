@@ -1,7 +1,8 @@
 package dev.lockstep.topology.internal.connect;
 
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.internal.Failures;
 import dev.lockstep.topology.internal.StallAwareTimeout;
-import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.protocol.RedisHandshakeHandler;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
@@ -74,8 +75,8 @@ final class HandshakeTimeouts {
                         timeoutFactors.compute(
                                 server, (same, before) -> factor < MAX_TIMEOUT_FACTOR ? 2 * factor : null);
                     }
-                    handshake.completeExceptionally(new RedisCommandTimeoutException(
-                            "The handshake timed out after " + factor * timeoutMillis + " ms"));
+                    handshake.completeExceptionally(new Failures.TimedOut(
+                            Message.of("topology.problem.handshake-timeout", factor * timeoutMillis)));
                     ChannelFuture unused = channel.close();
                 });
     }

@@ -1,9 +1,10 @@
 package dev.lockstep.topology.internal.connect;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.Failures;
 import dev.lockstep.topology.internal.PollBudget;
 import io.lettuce.core.RedisChannelHandler;
-import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisConnectionStateListener;
 import io.lettuce.core.api.StatefulConnection;
 import java.util.ArrayDeque;
@@ -183,7 +184,10 @@ public final class ProbeConnection<C extends StatefulConnection<String, String>>
         }
         failuresWithoutCause = 0;
         if (opened == null) {
-            listener.onDisconnected(failure == null ? new RedisConnectionException("no connection") : failure);
+            listener.onDisconnected(
+                    failure == null
+                            ? new Failures.ConnectionFailed(Message.of("topology.problem.not-connected"), null)
+                            : failure);
             return;
         }
         connection = opened;
@@ -204,7 +208,7 @@ public final class ProbeConnection<C extends StatefulConnection<String, String>>
         if (connection == closedConnection) {
             connection = null;
             discard(closedConnection);
-            reportLoss(new RedisConnectionException("the connection was cut"));
+            reportLoss(new Failures.ConnectionFailed(Message.of("topology.problem.connection-lost"), null));
         }
     }
 

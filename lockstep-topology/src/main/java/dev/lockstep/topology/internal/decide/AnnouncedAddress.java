@@ -1,10 +1,13 @@
 package dev.lockstep.topology.internal.decide;
 
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.ReplicationInfo;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Builds the error text for a replica that is in sync with its primary, but unreachable at the address that it announces. */
@@ -25,12 +28,12 @@ public final class AnnouncedAddress {
      * @param primaryInfo the INFO of the node's primary; null if that is unreachable, or if the node is itself the primary
      */
     public static Node withAddressHint(Node node, @Nullable ReplicationInfo primaryInfo, Deployment deployment) {
-        String problem = String.valueOf(node.problem());
+        Message problem = Objects.requireNonNullElse(node.problemMessage(), Message.EMPTY);
         if (primaryInfo != null && isInSync(primaryInfo, node.address())) {
             return withProblem(
                     node,
                     node.cause(),
-                    "it " + describeProblem(node.address(), problem, deployment.mode() == Deployment.Mode.CLUSTER));
+                    describeProblem(node.address(), problem, deployment.mode() == Deployment.Mode.CLUSTER));
         }
         // Servers that were set up on one machine name each other by a loopback address, which fails from elsewhere.
         boolean remoteLoopback =
@@ -39,9 +42,7 @@ public final class AnnouncedAddress {
                 ? withProblem(
                         node,
                         node.cause(),
-                        problem
-                                + ". The other servers name this address, which cannot be reached from here: let"
-                                + " the server announce one that clients reach, or add addressTranslation to the URI")
+                        Message.join(Separator.PERIOD, problem, Message.of("topology.address.loopback")))
                 : node;
     }
 
@@ -63,23 +64,25 @@ public final class AnnouncedAddress {
      * @param reason why the replica is not reached
      * @param cluster whether it is a node of a Redis Cluster, where the setting has another name
      */
-    public static String describeProblem(NodeAddress announced, String reason, boolean cluster) {
-        return "is in step with its primary, but not reached from here at the address that it announces: " + reason
-                + ". Add addressTranslation=" + announced + "=HOST:PORT to the URI, with the address by which you reach"
-                + " it, or set its " + (cluster ? "cluster" : "replica")
-                + "-announce-ip to an address that all clients reach";
+    public static Message describeProblem(NodeAddress announced, Message reason, boolean cluster) {
+        return Message.of(
+                "topology.address.unreachable",
+                reason,
+                announced,
+                cluster ? "cluster-announce-ip" : "replica-announce-ip");
     }
 
     /** A copy of the node with another problem. */
-    public static Node withProblem(Node node, ProblemCause cause, String problem) {
+    public static Node withProblem(Node node, ProblemCause cause, Message problem) {
         return new Node(
                 node.address(),
                 node.runId(),
                 node.info(),
                 node.reachable(),
-                problem,
+                problem.toString(),
                 node.version(),
                 node.promotable(),
-                cause);
+                cause,
+                problem);
     }
 }

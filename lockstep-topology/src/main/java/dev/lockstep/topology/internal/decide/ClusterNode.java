@@ -55,7 +55,7 @@ public record ClusterNode(
     private static @Nullable ClusterNode of(NodeLine line) {
         boolean hasRole = line.isPrimary() || line.flags().contains("slave");
         if (!hasRole && line.isMyself()) {
-            throw new IllegalArgumentException("it is neither master nor slave");
+            throw new IllegalArgumentException("the node is flagged neither master nor slave");
         }
         if (!hasRole || line.flags().contains("handshake")) {
             return null;
@@ -87,7 +87,7 @@ public record ClusterNode(
             String hostAndPort = at < 0 ? parts[0] : parts[0].substring(0, at);
             int colon = hostAndPort.lastIndexOf(':');
             if (colon < 0) {
-                throw new IllegalArgumentException("address " + field);
+                throw new IllegalArgumentException("invalid address " + field);
             }
             int port = Integer.parseInt(hostAndPort.substring(colon + 1));
             String host = hostAndPort.substring(0, colon);

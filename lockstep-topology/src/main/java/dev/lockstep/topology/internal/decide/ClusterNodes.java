@@ -1,7 +1,9 @@
 package dev.lockstep.topology.internal.decide;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.Failures;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.List;
@@ -41,8 +43,7 @@ public record ClusterNodes(List<ClusterNode> nodes, ClusterNode myself) {
             }
         }
         if (myselfCount != 1) {
-            throw new IllegalArgumentException(
-                    "CLUSTER NODES has " + myselfCount + " lines flagged myself; expected one");
+            throw new Failures.InvalidInput(Message.of("topology.reply.myself-count", myselfCount), null);
         }
         return new ClusterNodes(nodes);
     }

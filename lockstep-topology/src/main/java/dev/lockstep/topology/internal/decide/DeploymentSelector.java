@@ -224,10 +224,10 @@ public final class DeploymentSelector {
         if (committed) {
             warnings.accept(
                     selected.countShared(formerIds) > 0
-                            ? "the former deployment is back at " + selected.addresses
-                                    + ", and is followed again. It lacks what was written to the other one meanwhile"
-                            : "every known server was replaced, or has not answered for " + SILENCE.toSeconds()
-                                    + " s. Following the new deployment at " + selected.addresses
+                            ? "switching back to the previous deployment at " + selected.addresses
+                                    + ", which is reachable again. It is missing the writes made to the other deployment in the meantime"
+                            : "every known server was replaced or has been unreachable for " + SILENCE.toSeconds()
+                                    + " s. Switching to the new deployment at " + selected.addresses
                                     + ". If the deployment was not rebuilt, correct the URI and restart this process");
             formerIds = knownIds;
         }
@@ -241,9 +241,9 @@ public final class DeploymentSelector {
                 boolean tied = !committed
                         && firstSeedIndex(selected) < firstSeedIndex(group)
                         && countSeeds(group) == countSeeds(selected);
-                warnings.accept("another deployment answers at " + group.addresses + ", and is ignored"
+                warnings.accept("ignoring a different deployment found at " + group.addresses
                         + (tied
-                                ? ". Both have as many addresses in the URI, so the first is followed, at "
+                                ? ". The URI lists equally many addresses of both deployments, so Lockstep uses the first one, at "
                                         + selected.addresses
                                 : "")
                         + ". Correct the URI or its DNS records");

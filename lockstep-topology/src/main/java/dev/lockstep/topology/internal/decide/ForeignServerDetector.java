@@ -1,6 +1,7 @@
 package dev.lockstep.topology.internal.decide;
 
 import dev.lockstep.topology.HistoryGraph;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ProblemCause;
@@ -63,6 +64,7 @@ public final class ForeignServerDetector {
 
     /** The replica as one that cannot be reached. */
     public static Node unreachableReplica(NodeAddress address) {
-        return new Node(address, null, null, false, Node.FOREIGN, null, false, ProblemCause.FOREIGN_SERVER);
+        Message problem = Message.of("topology.problem.foreign-server");
+        return new Node(address, null, null, false, Node.FOREIGN, null, false, ProblemCause.FOREIGN_SERVER, problem);
     }
 }

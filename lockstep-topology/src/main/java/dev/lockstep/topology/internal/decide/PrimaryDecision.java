@@ -83,7 +83,7 @@ public record PrimaryDecision(
                     majority.epoch(),
                     observations,
                     nowNanos,
-                    "a majority names it in a newer epoch");
+                    "a majority reports it as the primary in a newer epoch");
         }
         // Rule 2.
         NodeState current = observations.node(previous.primary());
@@ -108,7 +108,7 @@ public record PrimaryDecision(
                         majority.epoch(),
                         observations,
                         nowNanos,
-                        "the former primary stays away and a majority names this one");
+                        "the former primary is still unreachable and a majority reports the new one");
             }
         }
         // Rule 4.
@@ -157,7 +157,7 @@ public record PrimaryDecision(
             return newer;
         }
         return named.isReachablePrimary()
-                ? accept(named.address(), report.epoch(), observations, nowNanos, "first seen")
+                ? accept(named.address(), report.epoch(), observations, nowNanos, "initial discovery")
                 : new PrimaryDecision(previous, null);
     }
 
@@ -194,7 +194,11 @@ public record PrimaryDecision(
         NamedPrimary newest = observations.namedInHighestEpoch();
         if (newest != null && isConfirmedNewerPrimary(newest, previous, observations)) {
             return accept(
-                    newest.primary(), newest.epoch(), observations, nowNanos, "somebody names it in a newer epoch");
+                    newest.primary(),
+                    newest.epoch(),
+                    observations,
+                    nowNanos,
+                    "a server reports it as the primary in a newer epoch");
         }
         // Rule 3b. The former primary is a replica now. Find the node that it follows, by replication ID or else by
         // address.
@@ -220,7 +224,7 @@ public record PrimaryDecision(
                                     previous.epoch(),
                                     observations,
                                     nowNanos,
-                                    "the former primary follows it");
+                                    "the former primary now replicates from it");
                 }
             }
         }
@@ -247,7 +251,7 @@ public record PrimaryDecision(
                         previous.epoch(),
                         observations,
                         nowNanos,
-                        "it continues the former one's history");
+                        "it continues the former primary's replication history");
     }
 
     /**
@@ -277,7 +281,9 @@ public record PrimaryDecision(
                         previous.epoch(),
                         observations,
                         nowNanos,
-                        historyKnown ? "it has the same history" : "it is a primary, and no history speaks against it"))
+                        historyKnown
+                                ? "it has the same replication history"
+                                : "it reports the primary role and has no conflicting replication history"))
                 .orElse(null);
     }
 
@@ -330,8 +336,8 @@ public record PrimaryDecision(
         String replicationId = replicationIdOf(Objects.requireNonNull(observations.node(node)));
         boolean replaced = observations.histories().isDescendant(previous.replicationId(), replicationId);
         String reason = replaced
-                ? "its successor has been gone for 10 s"
-                : "it has restarted, or another server has taken its address";
+                ? "the primary that replaced it has been unreachable for 10 s"
+                : "it has restarted, or another server now uses its address";
         return new PrimaryDecision(
                 accept(node, previous.epoch(), observations, nowNanos, reason).accepted(), reason, replaced);
     }

@@ -17,28 +17,28 @@ public final class ReplicaCheck {
     public static @Nullable String objection(
             NodeAddress primary, ReplicationInfo primaryInfo, NodeAddress replica, ReplicationInfo replicaInfo) {
         if (replicaInfo.role() != Role.REPLICA) {
-            return "says that it is a primary";
+            return "reports that it is a primary";
         }
         if (replicaInfo.syncInProgress()) {
-            return "is receiving a full copy; wait until it has it";
+            return "is performing a full resync; wait for it to finish";
         }
         if (!replicaInfo.linkUp()) {
-            return "has lost its link to its primary; wait until that is up again";
+            return "has lost the link to its primary; wait for it to reconnect";
         }
         if (!isReplicaOf(primary, primaryInfo, replica, replicaInfo)) {
-            return "follows " + replicaInfo.primary() + " instead of " + primary;
+            return "replicates from " + replicaInfo.primary() + " instead of " + primary;
         }
         if (!replicaInfo
                 .position()
                 .replicationId()
                 .equals(primaryInfo.position().replicationId())) {
-            return "is in another history (" + replicaInfo.position().brief() + ") than its primary ("
+            return "has a different replication ID (" + replicaInfo.position().brief() + ") than its primary ("
                     + primaryInfo.position().brief() + "); wait until it is in sync";
         }
         long lagBytes = primaryInfo.position().offset() - replicaInfo.position().offset();
         return lagBytes > MAX_LAG_BYTES
-                ? "is " + (lagBytes >> 20) + " MiB behind; wait until it has caught up to " + (MAX_LAG_BYTES >> 20)
-                        + " MiB"
+                ? "has a replication lag of " + (lagBytes >> 20) + " MiB; wait until the lag is at most "
+                        + (MAX_LAG_BYTES >> 20) + " MiB"
                 : null;
     }
 

@@ -47,8 +47,9 @@ public final class UnrelatedSeedDetector {
         if (seed.polledAtNanos() - sinceNanos > 0
                 && primary.polledAtNanos() - sinceNanos > 0
                 && warnedSeeds.add(seed.address())) {
-            warnings.accept(seed.address() + " has unrelated data, and " + primary.address()
-                    + " is followed. If another deployment answers there, correct the URI or its DNS records");
+            warnings.accept(
+                    seed.address() + " has unrelated data and is ignored; using " + primary.address()
+                            + " instead. If the ignored address belongs to another deployment, correct the URI or its DNS records");
         }
     }
 }

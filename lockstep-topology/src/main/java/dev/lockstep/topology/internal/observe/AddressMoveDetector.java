@@ -108,9 +108,9 @@ final class AddressMoveDetector {
             windowOpen = true;
             replacedInWindow |= replaced;
             LOG.debug(
-                    "{} {}; checking where new connections lead",
+                    "{} {}; checking which server new connections reach",
                     primary.address(),
-                    replaced ? "is another server now" : "has lost a replica");
+                    replaced ? "now points to a different server" : "has lost a replica");
             windowStartNanos = nowNanos;
             lastProbeNanos = nowNanos;
             probeCount = 0;
@@ -119,7 +119,7 @@ final class AddressMoveDetector {
         if (windowOpen && nowNanos - windowStartNanos >= PROBE_WINDOW_NANOS) {
             windowOpen = false;
             replacedInWindow = false;
-            LOG.debug("No longer checking where new connections to {} lead", primary.address());
+            LOG.debug("No longer checking which server new connections to {} reach", primary.address());
         }
         if (!windowOpen || probeInFlight) {
             return Long.MAX_VALUE;
@@ -178,8 +178,9 @@ final class AddressMoveDetector {
         if (!replicationId.equals(lastWarnedReplicationId)) {
             lastWarnedReplicationId = replicationId;
             LOG.warn(
-                    "{} leads to two primaries with different data, of the histories {} and {}. Other processes may use the other one."
-                            + " Take the wrong one out of the load balancer, or make it a replica",
+                    "{} routes to two primaries with different data (replication IDs {}"
+                            + " and {}), so clients may write to different primaries. Remove the"
+                            + " wrong primary from the load balancer, or make it a replica",
                     address,
                     current.status.replicationId(),
                     replicationId);

@@ -361,7 +361,7 @@ final class ClusterShards implements Shards {
         NodeAddress canonical = nodes.get(address) == null ? context.aliases().canonical(address) : address;
         NodeProbe probe = nodes.get(canonical);
         if (probe == null) {
-            LOG.debug("{} is not known yet and is asked: {}", address, reason);
+            LOG.debug("Probing unknown node {}: {}", address, reason);
             addressesToDiscover.add(address);
             return;
         }

@@ -1,6 +1,8 @@
 package dev.lockstep.topology.internal.observe;
 
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.ReplicationInfo;
@@ -29,13 +31,12 @@ import org.jspecify.annotations.Nullable;
  */
 public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<NodeProbe> nodes) {
 
-    private static final String RETRY_HINT = ". If a failover is under way, try again in some seconds";
+    private static final Message RETRY_HINT = Message.of("topology.discovery.retry");
 
     /** One server that was asked, and what is wrong with it. */
-    private record Finding(String server, Problem problem) {
-        @Override
-        public String toString() {
-            return server + ": " + problem.text();
+    private record Finding(Message server, Problem problem) {
+        Message message() {
+            return Message.join(Separator.COLON, server, problem.message());
         }
     }
 
@@ -97,7 +98,7 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
                     ? sentinel.problem()
                     : Problem.timeout(ConnectionStyle.toSentinel(deployment)).withDnsDetails(sentinel.address());
             if (problem != null) {
-                findings.add(new Finding("sentinel " + sentinel.address(), problem));
+                findings.add(new Finding(Message.of("topology.server.sentinel", sentinel.address()), problem));
             }
         }
         long reachableSentinels =
@@ -108,9 +109,10 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
             List<Finding> sentinelFindings = List.copyOf(findings);
             findings.clear();
             if (anySentinelReachable && reachableSentinels < deployment.minimumSentinels()) {
-                String message = reachableSentinels + " answered, but " + deployment.minimumSentinels()
-                        + " must (minimumSentinels)";
-                findings.add(new Finding("the sentinels", Problem.temporary(Kind.NO_PRIMARY, message)));
+                Message message = Message.of(
+                        "topology.discovery.too-few-sentinels", reachableSentinels, deployment.minimumSentinels());
+                findings.add(new Finding(
+                        Message.of("topology.server.sentinels"), Problem.temporary(Kind.NO_PRIMARY, message)));
             }
             for (NodeProbe node : sentinels.isEmpty() ? nodesToReport() : namedPrimaries()) {
                 findings.add(finding(node));
@@ -118,7 +120,9 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
             findings.addAll(sentinelFindings);
         }
         if (findings.isEmpty()) {
-            findings.add(new Finding("its servers", Problem.temporarilyUnreachable("none has answered yet")));
+            findings.add(new Finding(
+                    Message.of("topology.server.all"),
+                    Problem.temporarilyUnreachable(Message.of("topology.discovery.no-response-yet"))));
         }
         // If sentinels reply but their primary is unreachable, the kind is NO_PRIMARY. Otherwise it is the most
         // informative kind found.
@@ -131,15 +135,15 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
         if (kind == Kind.UNREACHABLE && isClusterWithPrimary()) {
             kind = Kind.NO_PRIMARY;
         }
-        String text = findings.stream().map(Finding::toString).collect(Collectors.joining("; "));
+        Message details = findings.stream().map(Finding::message).collect(Message.joining(Separator.SEMICOLON));
         Set<ProblemCause> causes =
                 findings.stream().map(finding -> finding.problem().cause()).collect(Collectors.toSet());
         boolean timedOut = causes.contains(ProblemCause.TIMEOUT) || causes.contains(ProblemCause.SLOW_REPLY);
-        String timeoutHint = kind == Kind.UNREACHABLE && timedOut
-                ? ". If they are far away, raise connectTimeout and socketTimeout"
-                : "";
+        Message timeoutHint =
+                kind == Kind.UNREACHABLE && timedOut ? Message.of("topology.discovery.raise-timeouts") : Message.EMPTY;
+        Message summary = Message.of("topology.discovery.no-primary", deployment);
         return new TopologyException(
-                kind, "No verified primary for " + deployment + ". " + text + adviceFor(kind) + timeoutHint, causes);
+                kind, causes, Message.join(Separator.PERIOD, summary, details, adviceFor(kind), timeoutHint));
     }
 
     /** The nodes to name in the message: only the failing nodes of a cluster that has a reachable primary, otherwise all. */
@@ -160,7 +164,9 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
     }
 
     private Finding finding(NodeProbe node) {
-        String server = sentinels.isEmpty() ? "server " + node.address() : "primary " + node.address();
+        Message server = sentinels.isEmpty()
+                ? Message.of("topology.server.any", node.address())
+                : Message.of("topology.server.primary", node.address());
         Problem problem = node.wasAttempted()
                 ? node.problem()
                 : Problem.timeout(ConnectionStyle.toDataNode(deployment)).withDnsDetails(node.address());
@@ -169,22 +175,22 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
             return new Finding(server, problem);
         }
         if (node.state().role() == Role.REPLICA) {
-            String description =
-                    "it says that it is a replica" + (info == null ? "" : " and follows " + info.primary());
-            // The advice depends on the mode: cluster, standalone (no sentinels), or Sentinel.
+            Message role = info == null
+                    ? Message.of("topology.discovery.is-replica")
+                    : Message.of("topology.discovery.is-replica-of", info.primary());
             return new Finding(
-                    server,
-                    Problem.permanent(
-                            Kind.NO_PRIMARY,
-                            deployment.mode() == Deployment.Mode.CLUSTER
-                                    ? description
-                                            + (isClusterWithPrimary() ? "" : "; no primary of the cluster answers")
-                                    : sentinels.isEmpty()
-                                            ? description
-                                                    + "; give the address of the primary or of the primary endpoint, or with Sentinel redis-sentinel://"
-                                            : description + " while a sentinel names it as the primary"));
+                    server, Problem.permanent(Kind.NO_PRIMARY, Message.join(Separator.SEMICOLON, role, replicaHint())));
         }
-        return new Finding(server, Problem.temporary(Kind.NO_PRIMARY, "it answers, but is not verified yet"));
+        return new Finding(server, Problem.temporary(Kind.NO_PRIMARY, Message.of("topology.discovery.unverified")));
+    }
+
+    private Message replicaHint() {
+        if (deployment.mode() == Deployment.Mode.CLUSTER) {
+            return isClusterWithPrimary() ? Message.EMPTY : Message.of("topology.discovery.no-cluster-primary");
+        }
+        return sentinels.isEmpty()
+                ? Message.of("topology.discovery.specify-primary")
+                : Message.of("topology.discovery.sentinel-disagrees");
     }
 
     /** The lowest value decides the exception's kind: a rejection is more informative than a timeout. */
@@ -200,16 +206,16 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
         };
     }
 
-    private String adviceFor(Kind kind) {
+    private Message adviceFor(Kind kind) {
         return switch (kind) {
-            case UNREACHABLE -> ". Check the addresses and that the servers run";
+            case UNREACHABLE -> Message.of("topology.discovery.check-addresses");
             case NO_PRIMARY -> unreachablePrimaryAdvice();
-            default -> "";
+            default -> Message.EMPTY;
         };
     }
 
     /** The user did not type the address that a sentinel names. If it is unreachable, that address may be the cause. */
-    private String unreachablePrimaryAdvice() {
+    private Message unreachablePrimaryAdvice() {
         for (NodeProbe primary : namedPrimaries()) {
             Problem problem = primary.problem();
             for (SentinelProbe sentinel : sentinels) {
@@ -229,18 +235,16 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
      *
      * @param upForSentinel whether that sentinel counts it as up
      */
-    static String unreachablePrimaryAdvice(NodeAddress primary, NodeAddress sentinel, boolean upForSentinel) {
-        String fix =
-                "let the sentinels monitor the primary by an address that clients reach, or add addressTranslation";
+    static Message unreachablePrimaryAdvice(NodeAddress primary, NodeAddress sentinel, boolean upForSentinel) {
         if (primary.isLoopback() && !sentinel.isLoopback()) {
-            return ". The sentinel " + sentinel + " names this address, and it cannot be reached from here, since "
-                    + Hosts.uriHost(primary.host()) + " is always the machine itself: " + fix + "="
-                    + Hosts.uriHost(primary.host()) + "="
-                    + Hosts.uriHost(sentinel.host()) + " to the URI";
+            return Message.of(
+                    "topology.discovery.loopback-primary",
+                    sentinel,
+                    Hosts.uriHost(primary.host()),
+                    Hosts.uriHost(sentinel.host()));
         }
-        return !upForSentinel
-                ? RETRY_HINT
-                : RETRY_HINT + ". If not: the sentinel " + sentinel
-                        + " names this address and has not flagged the primary as down, so " + fix + " to the URI";
+        return upForSentinel
+                ? Message.join(Separator.PERIOD, RETRY_HINT, Message.of("topology.discovery.up-for-sentinel", sentinel))
+                : RETRY_HINT;
     }
 }

@@ -51,7 +51,7 @@ final class NodeProbes {
         probes.values().removeIf(probe -> {
             boolean gone = !members.contains(probe.address());
             if (gone) {
-                LOG.debug("Forgot data node {}, nobody lists it", probe.address());
+                LOG.debug("Removed data node {}, which no server lists any longer", probe.address());
                 probe.close();
             }
             return gone;

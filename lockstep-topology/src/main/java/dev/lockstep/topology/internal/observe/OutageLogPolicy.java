@@ -37,8 +37,7 @@ final class OutageLogPolicy {
         if (primaryReachable && logged) {
             logged = false;
             double seconds = (nowNanos - outageStartNanos) / NANOS_PER_SECOND;
-            return new Line(
-                    false, String.format(Locale.ROOT, "has a primary that answers again, after %.1f s", seconds));
+            return new Line(false, String.format(Locale.ROOT, "has a reachable primary again after %.1f s", seconds));
         }
         if (!primaryReachable && !logged && nowNanos - lastReachableNanos >= MIN_LOGGED_OUTAGE_NANOS) {
             logged = true;

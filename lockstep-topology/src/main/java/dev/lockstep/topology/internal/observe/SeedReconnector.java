@@ -87,8 +87,8 @@ final class SeedReconnector {
                 && !seedReplicationId.equals(lastWarnedReplicationId)) {
             lastWarnedReplicationId = seedReplicationId;
             LOG.warn(
-                    "{} leads to a primary with other data. Calls stay at {}, to which a failover has taken them. If the address is"
-                            + " right, restart this application",
+                    "{} points to a primary with different data. Commands still go to {}, which was promoted"
+                            + " in a failover. If the configured address is correct, restart this application",
                     seed.address(),
                     primary.address());
         }

@@ -124,7 +124,7 @@ final class SentinelGroup {
         probes.values().removeIf(probe -> {
             boolean keep = members.contains(probe.address()) && !isAlias(probe, addressById);
             if (!keep) {
-                LOG.debug("Forgot sentinel {}", probe.address());
+                LOG.debug("Removed sentinel {}", probe.address());
                 probe.close();
             }
             return !keep;

@@ -1,6 +1,7 @@
 package dev.lockstep.topology.internal.observe;
 
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Promise;
@@ -155,8 +156,7 @@ final class ShardTracker {
             if (hasOnlyHiddenReplicas(primary)) {
                 unkeptPromises.put(
                         Promise.REPLICA_READS,
-                        UnkeptReason.limitation(
-                                "no replica answers this process at the address that the primary lists"));
+                        UnkeptReason.limitation(Message.of("topology.guarantee.replicas-unreachable")));
             }
             unkeptPromises.putAll(unkeptByPrimary);
         }
@@ -275,7 +275,7 @@ final class ShardTracker {
      */
     void seekPrimary(ReplicationInfo better, long nowNanos) {
         LOG.info(
-                "Shard {}: {} leads to another primary now, of history {}",
+                "Shard {}: {} now points to a different primary, with replication ID {}",
                 name,
                 accepted.primary(),
                 better.position().replicationId());
@@ -290,7 +290,8 @@ final class ShardTracker {
             LOG.info("Shard {}: the primary is {}", name, after.primary());
         } else if (decision.revertsToReplacedPrimary()) {
             LOG.warn(
-                    "Shard {}: calls go to {} again, since {}. A failover had replaced it, so it lacks the writes since then",
+                    "Shard {}: routing commands to the former primary {} again,"
+                            + " because {}. It is missing the writes made since the failover",
                     name,
                     after.primary(),
                     decision.changeReason());
@@ -298,7 +299,7 @@ final class ShardTracker {
             LOG.info("Shard {}: {} is the primary again: {}", name, after.primary(), decision.changeReason());
         } else if (decision.changeReason() != null) {
             LOG.info(
-                    "Shard {}: {} is the primary now, and no longer {}: {}",
+                    "Shard {}: the primary is now {} (was {}): {}",
                     name,
                     after.primary(),
                     before.primary(),
@@ -306,15 +307,15 @@ final class ShardTracker {
         } else if (after.demoted() && !before.demoted()) {
             LOG.info("Shard {}: {} {}; no primary is known", name, after.primary(), demotionReason());
         } else if (!after.replicationId().equals(before.replicationId())) {
-            LOG.debug("Shard {}: primary {} has a new history {}", name, after.primary(), after.replicationId());
+            LOG.debug("Shard {}: primary {} has a new replication ID {}", name, after.primary(), after.replicationId());
         }
     }
 
     private String demotionReason() {
         NodeProbe probe = members.get(accepted.primary());
         return probe != null && probe.state().hasPrimaryRole()
-                ? "leads to a primary that does not continue the last one's history"
-                : "says that it is a replica now";
+                ? "points to a primary with an unrelated replication history"
+                : "is now a replica";
     }
 
     private void logOutage(AcceptedPrimary before, long nowNanos) {
@@ -337,22 +338,22 @@ final class ShardTracker {
     /** Why there is no primary that answers, in words that follow the shard's name. */
     private String describeOutage(@Nullable NodeProbe primary) {
         if (accepted.primary() == null) {
-            return "has no primary yet, and calls to it wait: "
+            return "has no primary yet, so its commands are waiting: "
                     + diagnosis.get().toException().getMessage();
         }
-        String noSuccessor = "; no other has taken over";
+        String noSuccessor = "; no replica has been promoted";
         if (accepted.demoted()) {
             return "has no primary: " + accepted.primary() + " " + demotionReason() + noSuccessor
-                    + ", and calls to it wait";
+                    + ", so the shard's commands are waiting";
         }
         Problem problem = primary == null ? null : primary.problem();
-        String reason = problem == null ? "it is not asked any more" : problem.text();
-        return "has a primary that does not answer, " + accepted.primary() + ": " + reason + noSuccessor;
+        String reason = problem == null ? "no longer polled" : problem.text();
+        return "cannot reach its primary " + accepted.primary() + ": " + reason + noSuccessor;
     }
 
     /** Polls a member at once, and all members if it is the primary. */
     void suspect(NodeAddress address, String reason, long nowNanos) {
-        LOG.debug("{}: {} is suspected: {}", name, address, reason);
+        LOG.debug("Shard {}: checking {} immediately: {}", name, address, reason);
         NodeProbe probe = members.get(address);
         if (probe != null) {
             probe.pollUntilAnswered(nowNanos);
@@ -372,7 +373,7 @@ final class ShardTracker {
         NodeAddress before = accepted.primary();
         NodeAddress after = before == null ? null : newAddressByOld.get(before);
         if (after != null && !after.equals(before)) {
-            LOG.info("Shard {}: {} is reached as {} now", name, before, after);
+            LOG.info("Shard {}: the address of {} changed to {}", name, before, after);
             accepted = accepted.withAddress(after);
         }
     }

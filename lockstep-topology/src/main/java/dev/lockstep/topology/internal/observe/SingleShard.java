@@ -2,6 +2,7 @@ package dev.lockstep.topology.internal.observe;
 
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.FailoverTiming;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ProblemCause;
@@ -527,8 +528,7 @@ final class SingleShard implements Shards {
         boolean gone = listedAtNanos != null
                 && context.nanoClock().getAsLong() - listedAtNanos > PrimaryDecision.GRACE_PERIOD_NANOS;
         return gone && !replica.reachable()
-                ? AnnouncedAddress.withProblem(
-                        replica, ProblemCause.OTHER, "its primary has not listed it for more than 10 s")
+                ? AnnouncedAddress.withProblem(replica, ProblemCause.OTHER, Message.of("topology.problem.unlisted"))
                 : replica;
     }
 

@@ -2,6 +2,7 @@ package dev.lockstep.topology.internal.observe;
 
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.FailoverTiming;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Promise;
@@ -136,7 +137,7 @@ public final class TopologyTracker {
                 }
                 switchToCluster(single);
             }
-            suspect(address, "no seed answers");
+            suspect(address, "no seed node is reachable");
         });
     }
 
@@ -154,7 +155,7 @@ public final class TopologyTracker {
         if (differs) {
             suspect(
                     node,
-                    "somebody saw it as " + reported.role() + " of history "
+                    "a connection reported role " + reported.role() + " at replication position "
                             + reported.position().brief());
         }
     }
@@ -221,7 +222,7 @@ public final class TopologyTracker {
 
     private void switchToCluster(SingleShard single) {
         ProbeContext before = context;
-        LOG.info("{} is a Redis Cluster, and is used as one", before.deployment());
+        LOG.info("Detected a Redis Cluster at {}; switching to cluster mode", before.deployment());
         single.close();
         before.aliases().replaceAll(Map.of());
         context = before.asCluster();
@@ -260,10 +261,10 @@ public final class TopologyTracker {
         TopologyStructure newStructure = TopologyStructure.of(latestShards);
         // Unkept promises are the client guarantees that this deployment cannot support. They are "denied" if the
         // reason is a missing ACL permission.
-        Map<Promise, String> unkept = new EnumMap<>(Promise.class);
+        Map<Promise, Message> unkept = new EnumMap<>(Promise.class);
         Set<Promise> denied = EnumSet.noneOf(Promise.class);
         shards.unkeptPromises().forEach((promise, reason) -> {
-            unkept.put(promise, reason.text());
+            unkept.put(promise, reason.message());
             if (reason.denied()) {
                 denied.add(promise);
             }
@@ -274,16 +275,16 @@ public final class TopologyTracker {
             return;
         }
         boolean changed = !newStructure.equals(structure)
-                || !unkept.equals(before.unkeptPromises())
+                || !unkept.equals(before.unkeptPromiseMessages())
                 || !Objects.equals(isolatedPrimary, shards.isolatedPrimary());
-        if (!unkept.equals(before.unkeptPromises())) {
+        if (!unkept.equals(before.unkeptPromiseMessages())) {
             LOG.debug("{}: unsupported guarantees are now {}", context.deployment(), unkept);
         }
         if (!Objects.equals(isolatedPrimary, shards.isolatedPrimary())) {
             LOG.debug("Isolated primary changed from {} to {}", isolatedPrimary, shards.isolatedPrimary());
         }
         isolatedPrimary = shards.isolatedPrimary();
-        Topology after = new Topology(before.version() + (changed ? 1 : 0), latestShards, unkept, denied);
+        Topology after = Topology.withMessages(before.version() + (changed ? 1 : 0), latestShards, unkept, denied);
         current = after;
         structure = newStructure;
         listener.onVerified(before, after);

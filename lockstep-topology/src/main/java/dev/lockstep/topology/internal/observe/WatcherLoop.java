@@ -77,7 +77,7 @@ public final class WatcherLoop implements AutoCloseable {
                     hasEvents = false;
                 }
             } catch (RuntimeException e) {
-                LOG.warn("A turn of the topology loop failed; the loop continues", e);
+                LOG.warn("A topology refresh failed; monitoring continues", e);
             }
             dueNanos = System.nanoTime() + delayNanos;
         }

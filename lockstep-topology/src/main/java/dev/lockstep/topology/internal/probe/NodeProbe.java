@@ -2,6 +2,7 @@ package dev.lockstep.topology.internal.probe;
 
 import dev.lockstep.topology.DataListener;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.NodeReport;
@@ -238,7 +239,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
             publishKeyspace(result.text(Query.KEYSPACE));
             publishReport(Objects.toString(result.text(Query.PERSISTENCE), ""));
         } catch (IllegalArgumentException e) {
-            markFailed(Problem.permanent(TopologyException.Kind.WRONG_SERVER, String.valueOf(e.getMessage())));
+            markFailed(Problem.permanent(TopologyException.Kind.WRONG_SERVER, Message.from(e)));
         }
     }
 
@@ -343,7 +344,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
                 && deployment.database() != 0
                 && !hasEverReplied()
                 && Problem.isClosedDuringHandshake(cause)) {
-            String text = "it is a proxy that closes the connection at SELECT; use database 0";
+            Message text = Message.of("topology.problem.proxy-without-select");
             markFailed(Problem.permanent(TopologyException.Kind.WRONG_SERVER, text));
         } else {
             super.markFailed(cause);
@@ -483,7 +484,8 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
                 problem == null ? null : problem.text(),
                 identityPoller.identity().version(),
                 promotable,
-                problem == null ? ProblemCause.NONE : problem.cause());
+                problem == null ? ProblemCause.NONE : problem.cause(),
+                problem == null ? null : problem.message());
     }
 
     public void setPromotable(boolean value) {

@@ -1,10 +1,10 @@
 package dev.lockstep.topology.internal.probe;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.ErrorReplies;
-import dev.lockstep.topology.internal.ProblemText;
 import io.lettuce.core.StatefulRedisConnectionImpl;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
@@ -28,9 +28,9 @@ record PrimaryCapabilities(
         @Nullable UnkeptReason noFencingReason, @Nullable UnkeptReason noTrackingReason) {
 
     private static final UnkeptReason NO_HISTORY_REASON =
-            UnkeptReason.limitation("the endpoint shows no replication ID and offset");
+            UnkeptReason.limitation(Message.of("topology.guarantee.no-replication-id"));
     private static final UnkeptReason DATA_ONLY_REASON =
-            UnkeptReason.limitation("the endpoint takes neither HELLO nor CLIENT, like a proxy");
+            UnkeptReason.limitation(Message.of("topology.guarantee.no-handshake"));
 
     /** For an endpoint that accepts only PING and data commands. */
     static final PrimaryCapabilities NONE = new PrimaryCapabilities(DATA_ONLY_REASON, DATA_ONLY_REASON);
@@ -51,10 +51,11 @@ record PrimaryCapabilities(
                         .thenCombine(
                                 tryClientCommand(commands, "KILL", "ID", UNUSED_CLIENT_ID),
                                 (idError, killError) -> idError != null ? idError : killError)
-                : CompletableFuture.completedFuture(UnkeptReason.limitation("the endpoint shows no run_id"));
+                : CompletableFuture.completedFuture(
+                        UnkeptReason.limitation(Message.of("topology.guarantee.no-run-id")));
         if (!isResp3(connection)) {
             return noFencingReason.thenApply(fencingReason -> new PrimaryCapabilities(
-                    fencingReason, UnkeptReason.limitation("the endpoint does not speak RESP3")));
+                    fencingReason, UnkeptReason.limitation(Message.of("topology.guarantee.no-resp3"))));
         }
         // An endpoint with a replication ID and the CLIENT commands (even if an ACL denies them) is a real Redis,
         // which supports tracking if it supports RESP3. Tracking is then not tested, since that could add an ACL LOG
@@ -85,9 +86,11 @@ record PrimaryCapabilities(
                     if (failure == null) {
                         reason.complete(null);
                     } else if (ErrorCode.of(error) == ErrorCode.NOPERM) {
-                        reason.complete(UnkeptReason.missingPermission(ProblemText.FORBIDDEN_CLIENT + arguments[0]));
+                        reason.complete(UnkeptReason.missingPermission(
+                                Message.of("topology.guarantee.client-forbidden", arguments[0])));
                     } else if (ErrorReplies.isUnsupported(error)) {
-                        reason.complete(UnkeptReason.limitation("the endpoint refuses CLIENT " + arguments[0]));
+                        reason.complete(UnkeptReason.limitation(
+                                Message.of("topology.guarantee.client-unsupported", arguments[0])));
                     } else {
                         reason.completeExceptionally(failure);
                     }

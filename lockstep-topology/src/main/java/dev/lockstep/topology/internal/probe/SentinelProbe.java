@@ -2,6 +2,7 @@ package dev.lockstep.topology.internal.probe;
 
 import static dev.lockstep.topology.internal.AdminConnection.dispatch;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.SentinelView;
@@ -104,19 +105,20 @@ public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnecti
                 : dispatch(connection.async(), new ListOfMapsOutput<>(StringCodec.UTF8), "SENTINEL", "MASTERS");
         CompletableFuture<List<Map<String, String>>> unused =
                 names.whenComplete((masters, failure) -> context.executor().execute(() -> {
-                    String knownNames = masters == null
-                            ? "which it does not tell"
-                            : masters.stream()
-                                    .map(m -> m.getOrDefault("name", "?"))
-                                    .sorted()
-                                    .collect(Collectors.joining(", "));
-                    markFailed(Problem.permanent(
-                            TopologyException.Kind.UNKNOWN_NAME,
-                            "it does not know a primary named "
-                                    + context.deployment().primaryName() + "; it knows "
-                                    + (knownNames.isEmpty() ? "none" : knownNames)
-                                    + "; give one of these names after the #"));
+                    markFailed(Problem.permanent(TopologyException.Kind.UNKNOWN_NAME, describeUnknownName(masters)));
                 }));
+    }
+
+    private Message describeUnknownName(@Nullable List<Map<String, String>> masters) {
+        String name = context.deployment().primaryName();
+        if (masters == null) {
+            return Message.of("topology.problem.unknown-name", name);
+        }
+        String names =
+                masters.stream().map(m -> m.getOrDefault("name", "?")).sorted().collect(Collectors.joining(", "));
+        return names.isEmpty()
+                ? Message.of("topology.problem.nothing-monitored", name)
+                : Message.of("topology.problem.other-names", name, names);
     }
 
     /** The id by which sentinels know it, or its address if it reports none; null until it has answered once. */
@@ -149,7 +151,8 @@ public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnecti
                 lastReport == null ? "" : lastReport.flags(),
                 lastReport == null ? 0 : lastReport.replicas().size(),
                 lastReport == null ? 0 : lastReport.otherSentinels().size() + lastReport.addresslessSentinelCount(),
-                problem == null || problem.cause() != ProblemCause.NOT_POLLED);
+                problem == null || problem.cause() != ProblemCause.NOT_POLLED,
+                problem == null ? null : problem.message());
     }
 
     @Override

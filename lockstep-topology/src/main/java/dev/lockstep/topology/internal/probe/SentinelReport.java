@@ -1,6 +1,8 @@
 package dev.lockstep.topology.internal.probe;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.Failures;
 import dev.lockstep.topology.internal.decide.FailoverEstimates;
 import dev.lockstep.topology.internal.decide.MemberList;
 import dev.lockstep.topology.internal.decide.NamedPrimary;
@@ -75,8 +77,7 @@ public record SentinelReport(
         SentinelReport parse(UnaryOperator<NodeAddress> translation) {
             NodeAddress primary = address.size() == 2 ? parseAddress(address.get(0), address.get(1)) : null;
             if (primary == null) {
-                throw new IllegalArgumentException(
-                        "SENTINEL GET-MASTER-ADDR-BY-NAME answered " + address + "; expected a host and a port");
+                throw new Failures.InvalidInput(Message.of("topology.reply.invalid-primary-address", address), null);
             }
             List<NodeAddress> replicaAddresses = new ArrayList<>();
             Set<NodeAddress> priorityZeroReplicas = new HashSet<>();
@@ -120,8 +121,8 @@ public record SentinelReport(
             try {
                 return Long.parseLong(String.valueOf(text));
             } catch (NumberFormatException e) {
-                throw new IllegalArgumentException(
-                        "SENTINEL MASTER says config-epoch " + text + "; expected a number", e);
+                throw new Failures.InvalidInput(
+                        Message.of("topology.reply.not-a-number", "SENTINEL MASTER", "config-epoch", text), e);
             }
         }
 

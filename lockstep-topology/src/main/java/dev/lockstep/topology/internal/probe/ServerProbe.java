@@ -1,11 +1,12 @@
 package dev.lockstep.topology.internal.probe;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.TopologyException;
+import dev.lockstep.topology.internal.Failures;
 import dev.lockstep.topology.internal.NameResolver;
 import dev.lockstep.topology.internal.PollBudget;
-import dev.lockstep.topology.internal.ProblemText;
 import dev.lockstep.topology.internal.StallAwareTimeout;
 import dev.lockstep.topology.internal.connect.AsyncClient;
 import dev.lockstep.topology.internal.connect.ConnectionStyle;
@@ -163,8 +164,9 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
         StallAwareTimeout.Scheduler scheduler = StallAwareTimeout.schedulerOf(client.eventLoopOf(connection));
         Problem timedOut = Problem.temporary(
                         TopologyException.Kind.UNREACHABLE,
-                        ProblemText.NO_ANSWER_WITHIN
-                                + context.deployment().socketTimeout().toMillis() + " ms")
+                        Message.of(
+                                "topology.problem.slow-reply",
+                                context.deployment().socketTimeout().toMillis()))
                 .withCause(ProblemCause.SLOW_REPLY);
         // After the second half of the socket timeout, mark the server as unreachable. If it still does not reply,
         // drop the connection.
@@ -202,7 +204,10 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
         if (reply != null) {
             onReply(reply);
         } else {
-            onPollFailure(failure == null ? new IllegalStateException("no answer") : failure);
+            onPollFailure(
+                    failure == null
+                            ? new Failures.ConnectionFailed(Message.of("topology.problem.no-response"), null)
+                            : failure);
         }
     }
 

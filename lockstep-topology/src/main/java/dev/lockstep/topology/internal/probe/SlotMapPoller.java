@@ -100,7 +100,7 @@ final class SlotMapPoller {
     private @Nullable PreferredHosts parseHosts(@Nullable List<Object> slots, @Nullable Throwable error) {
         if (slots == null) {
             LOG.debug(
-                    "{} does not answer CLUSTER SLOTS, so its cluster is reached by IP addresses: {}",
+                    "CLUSTER SLOTS failed on {}; connecting to the cluster nodes by IP address: {}",
                     address,
                     error == null ? "no reply" : error.getMessage());
             return PreferredHosts.NONE;

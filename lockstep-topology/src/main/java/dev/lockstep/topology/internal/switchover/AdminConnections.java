@@ -1,6 +1,7 @@
 package dev.lockstep.topology.internal.switchover;
 
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.config.Credentials;
@@ -54,27 +55,28 @@ public final class AdminConnections implements AutoCloseable {
         if (clientName != null) {
             uri.setClientName(clientName);
         }
-        return create(address.toString(), dataNodeClient, uri, ConnectionStyle.toDataNode(deployment()));
+        return create(
+                Message.verbatim(address.toString()), dataNodeClient, uri, ConnectionStyle.toDataNode(deployment()));
     }
 
     public AdminConnection sentinel(NodeAddress address) {
         return sentinels.computeIfAbsent(
                 address,
                 a -> create(
-                        "sentinel " + a,
+                        Message.of("topology.server.sentinel", a),
                         sentinelClient,
                         deployment().sentinelNode(a),
                         ConnectionStyle.toSentinel(deployment())));
     }
 
-    private AdminConnection create(String server, RedisClient client, RedisURI uri, ConnectionStyle style) {
+    private AdminConnection create(Message server, RedisClient client, RedisURI uri, ConnectionStyle style) {
         // The connection lives only for seconds, and a re-authentication could send AUTH in the middle of a MULTI.
         Credentials.disableRenewal(uri);
         return new AdminConnection(
                 server,
                 () -> client.connectAsync(StringCodec.UTF8, uri),
                 deployment().connectTimeout(),
-                failure -> Problem.of(failure, style).text());
+                failure -> Problem.of(failure, style).message());
     }
 
     /** The sentinels for which a connection has been requested. */

@@ -48,11 +48,11 @@ final class ClusterSwitchover {
     private static final Duration CONVERGENCE_TIMEOUT = Duration.ofSeconds(10);
     private static final Duration SLOT_AGREEMENT_TIMEOUT = Duration.ofSeconds(10);
 
-    private static final String LATE_TAKEOVER_HINT =
-            "A replica that was only frozen may still take over by itself, without loss; see its log";
+    private static final String LATE_TAKEOVER_HINT = "If the replica was only stalled, it may still complete"
+            + " the failover, without data loss; check its log";
     private static final String VOTE_INTERVAL_HINT =
-            "The other primaries vote for replicas of one primary only once in twice the cluster-node-timeout."
-                    + " If that was the reason, try again later. ";
+            "Primaries vote on a failover of the same shard at most once per 2 x"
+                    + " cluster-node-timeout; if the shard failed over recently, retry later. ";
 
     /** Provides the connections, the current topology, and {@code await}, which polls a condition and returns false on timeout. */
     private final SwitchoverContext context;
@@ -68,7 +68,7 @@ final class ClusterSwitchover {
      */
     Switchover run(@Nullable NodeAddress requestedTarget) {
         try {
-            context.reportProgress("Looking at the cluster ...");
+            context.reportProgress("Checking the cluster ...");
             context.await(
                     PRIMARIES_REACHABLE_TIMEOUT,
                     () -> context.watcher().current().shards().stream()
@@ -79,15 +79,14 @@ final class ClusterSwitchover {
             Node primary = shard.primary();
             if (primary == null || !primary.reachable()) {
                 throw SwitchoverErrors.refused("the primary of shard " + shard.name()
-                        + " does not answer; that needs a failover, not a switchover");
+                        + " is unreachable; this requires a failover, not a switchover");
             }
             NodeAddress target = requestedTarget == null ? mostUpToDateReplica(shard) : requestedTarget;
             return handOver(shard.name(), primary.address(), target, connectedMembers(shard, primary.address()), false);
         } catch (SwitchoverException e) {
             throw e;
         } catch (RedisException e) {
-            throw SwitchoverErrors.leftUnchanged(
-                    "The switchover failed: " + e.getMessage() + ". All is as it was before");
+            throw SwitchoverErrors.leftUnchanged("The switchover failed: " + e.getMessage() + ". Nothing was changed");
         }
     }
 
@@ -99,7 +98,7 @@ final class ClusterSwitchover {
                 voters.stream().filter(ClusterSwitchover::hasReachablePrimary).count();
         if (reachableCount * 2 <= voters.size()) {
             throw SwitchoverErrors.refused("only " + reachableCount + " of " + voters.size()
-                    + " primaries answer, and a majority has to vote; bring them back");
+                    + " primaries are reachable, but a majority must vote; restore the unreachable primaries");
         }
     }
 
@@ -114,11 +113,11 @@ final class ClusterSwitchover {
                 return shards.get(0);
             }
             throw SwitchoverErrors.refused("the cluster has " + shards.size()
-                    + " shards; say which replica shall be primary: " + describeReplicas(shards));
+                    + " shards; specify the replica to promote: " + describeReplicas(shards));
         }
         for (Shard shard : shards) {
             if (shard.primary() != null && shard.primary().address().equals(requestedTarget)) {
-                throw SwitchoverErrors.refused(requestedTarget + " is the primary of its shard already");
+                throw SwitchoverErrors.refused(requestedTarget + " is already the primary of its shard");
             }
             if (shard.replicas().stream().anyMatch(replica -> replica.address().equals(requestedTarget))) {
                 return shard;
@@ -153,7 +152,7 @@ final class ClusterSwitchover {
                 .max(Map.Entry.comparingByValue())
                 .map(Map.Entry::getKey)
                 .orElseThrow(() -> SwitchoverErrors.refused(
-                        "shard " + shard.name() + " has no replica that answers; add one, or bring it back"));
+                        "shard " + shard.name() + " has no reachable replica; add or restart a replica"));
     }
 
     /**
@@ -173,14 +172,14 @@ final class ClusterSwitchover {
             throw SwitchoverErrors.refused(
                     objection != null
                             ? "replica " + target + " " + objection
-                            : oldPrimary + " says that it is a replica");
+                            : oldPrimary + " reports that it is a replica");
         }
         // Throws if a node's masteruser and masterauth would be rejected by the target.
         String uncheckedReason =
                 new ReplicationLoginCheck(context.connections()).check(oldPrimary, List.of(target), members);
         if (uncheckedReason != null) {
-            context.reportProgress("Whether all nodes can log in at " + target + " will only be seen afterwards, since "
-                    + uncheckedReason);
+            context.reportProgress(
+                    "Cannot check in advance that all nodes can authenticate to " + target + ": " + uncheckedReason);
         }
         if (!isReversal) {
             // Checks that the target's users and settings would let applications log in and write.
@@ -193,7 +192,7 @@ final class ClusterSwitchover {
         context.checkNotCancelled();
         long requestedAtNanos = context.nowNanos();
         sendFailover(oldPrimary, target);
-        context.reportProgress("Replica " + target + " was told to take over from " + oldPrimary + " ...");
+        context.reportProgress("Sent CLUSTER FAILOVER to replica " + target + " to replace " + oldPrimary + " ...");
         ReplicationInfoPoller poll = new ReplicationInfoPoller(context, List.of(target, oldPrimary));
         boolean rolesSwapped = poll.await(
                 PROMOTION_TIMEOUT,
@@ -206,7 +205,7 @@ final class ClusterSwitchover {
         }
         List<String> remarks = new ArrayList<>();
         if (!rolesSwapped) {
-            remarks.add(oldPrimary + " has not yet said that it is a replica");
+            remarks.add(oldPrimary + " does not report the replica role yet");
         }
         context.reportProgress(
                 target + " is the primary; writes were paused for " + writeGap.toMillis() + " ms at most");
@@ -218,7 +217,7 @@ final class ClusterSwitchover {
             pending.clear();
             pending.addAll(followers.describePending());
             if (!context.isPrimaryInTopology(target)) {
-                pending.add("the nodes of the cluster do not agree yet that it is the primary");
+                pending.add("the cluster nodes do not agree yet that " + target + " is the primary");
             }
             return pending.isEmpty();
         });
@@ -229,8 +228,8 @@ final class ClusterSwitchover {
                 throw new SwitchoverReversal(context, oldPrimary, target, unableToFollow)
                         .tryReverse(() -> handOver(shard, target, oldPrimary, members, true));
             }
-            remarks.add("After " + CONVERGENCE_TIMEOUT.toSeconds() + " s some servers have not noticed yet: "
-                    + String.join("; ", pending));
+            remarks.add("Some servers have not picked up the new primary after " + CONVERGENCE_TIMEOUT.toSeconds()
+                    + " s: " + String.join("; ", pending));
         }
         Position forkPosition = new Position(primaryInfo.position().replicationId(), promoted.forkOffset());
         return new Switchover(
@@ -261,7 +260,8 @@ final class ClusterSwitchover {
                     + (migration.isImport() ? "to " : "from ") + primary + ", and a switchover aborts that migration";
             if (!context.acceptsDifferences()) {
                 throw SwitchoverErrors.refused(
-                        objection + ". Wait for its end, or add --accept-differences (in Java: acceptDifferences)");
+                        objection
+                                + ". Wait for the migration to finish, or add --accept-differences (in Java: acceptDifferences)");
             }
             context.warn(objection);
         }
@@ -276,8 +276,8 @@ final class ClusterSwitchover {
                     ? List.of()
                     : SlotMigration.parseRunning(connection.executeForNested(command.toArray(String[]::new)));
         } catch (RedisCommandExecutionException | IllegalArgumentException e) {
-            context.warn("The switchover would abort an atomic slot migration, and cannot check for one, since "
-                    + e.getMessage());
+            context.warn(
+                    "Cannot check for atomic slot migrations, which the switchover would abort: " + e.getMessage());
             return List.of();
         }
     }
@@ -289,15 +289,15 @@ final class ClusterSwitchover {
             String primary = context.dataNode(oldPrimary).execute("CLUSTER", "NODES");
             if (!NodeLine.movingSlots(primary).isEmpty()) {
                 throw SwitchoverErrors.refused("slots are being moved to or from " + oldPrimary
-                        + "; finish that first (redis-cli --cluster fix, if it was broken off)");
+                        + "; finish the migration first (run redis-cli --cluster fix if it was interrupted)");
             }
             String replica = context.dataNode(target).execute("CLUSTER", "NODES");
             objection[0] = SlotCheck.objection(ClusterNodes.parse(primary), ClusterNodes.parse(replica));
             return objection[0] == null;
         });
         if (!agree) {
-            throw SwitchoverErrors.refused("replica " + target + " " + objection[0] + ", within "
-                    + SLOT_AGREEMENT_TIMEOUT.toSeconds() + " s; is it cut off from other nodes?");
+            throw SwitchoverErrors.refused("replica " + target + " " + objection[0] + " after "
+                    + SLOT_AGREEMENT_TIMEOUT.toSeconds() + " s; check its connectivity to the other nodes");
         }
     }
 
@@ -308,7 +308,7 @@ final class ClusterSwitchover {
             throw e;
         } catch (RedisException e) {
             throw SwitchoverErrors.leftUnchanged("The switchover failed: " + e.getMessage() + ". " + oldPrimary
-                    + " goes on as the primary. " + LATE_TAKEOVER_HINT);
+                    + " remains the primary. " + LATE_TAKEOVER_HINT);
         }
     }
 
@@ -319,12 +319,12 @@ final class ClusterSwitchover {
     private static SwitchoverException promotionFailure(
             NodeAddress oldPrimary, NodeAddress target, Map<NodeAddress, ReplicationInfo> infoByNode) {
         boolean stillPrimary = hasRole(Role.PRIMARY, infoByNode.get(oldPrimary));
-        String message = "The switchover failed: " + target + " has not become primary within "
-                + PROMOTION_TIMEOUT.toSeconds() + " s after CLUSTER FAILOVER, though it had accepted it; ";
+        String message = "The switchover failed: " + target + " accepted CLUSTER FAILOVER but was not promoted within "
+                + PROMOTION_TIMEOUT.toSeconds() + " s; ";
         return stillPrimary
-                ? SwitchoverErrors.leftUnchanged(message + oldPrimary
-                        + " goes on as the primary, and nothing was lost. " + VOTE_INTERVAL_HINT + LATE_TAKEOVER_HINT)
-                : SwitchoverErrors.leftChanged(
-                        message + "and " + oldPrimary + " does not say that it is the primary; see both logs");
+                ? SwitchoverErrors.leftUnchanged(message + oldPrimary + " remains the primary, and no data was lost. "
+                        + VOTE_INTERVAL_HINT + LATE_TAKEOVER_HINT)
+                : SwitchoverErrors.leftChanged(message + oldPrimary
+                        + " does not report the primary role either. Check the logs of both servers");
     }
 }

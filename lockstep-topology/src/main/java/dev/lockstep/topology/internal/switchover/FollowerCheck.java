@@ -35,7 +35,7 @@ record FollowerCheck(SwitchoverContext context, NodeAddress primary, Collection<
                     && replicaInfo.linkUp()
                     && ReplicaCheck.isReplicaOf(primary, primaryInfo, node, replicaInfo);
             if (!follows) {
-                pending.add(node + " does not follow it yet");
+                pending.add(node + " is not replicating from the new primary yet");
             }
         }
         return pending;

@@ -95,15 +95,15 @@ final class Handover {
                 CATCH_UP_TIMEOUT,
                 infoByNode ->
                         candidates.stream().allMatch(replica -> hasReached(infoByNode.get(replica), finalPosition)))) {
-            throw failure("not every replica had applied everything " + CATCH_UP_TIMEOUT.toMillis()
-                    + " ms after writes were held back: " + describePositions(poll.infoByNode(), finalPosition)
-                    + "; try again when they lag less");
+            throw failure("not all replicas caught up within " + CATCH_UP_TIMEOUT.toMillis()
+                    + " ms after writes were paused: " + describePositions(poll.infoByNode(), finalPosition)
+                    + "; retry when the replication lag is lower");
         }
-        context.reportProgress("Writes are held back at " + finalPosition.brief()
-                + ", which every replica has applied. Ordering the failover ...");
+        context.reportProgress("Writes are paused at " + finalPosition.brief()
+                + ", and all replicas have caught up. Starting the failover ...");
         context.checkNotCancelled();
         if (context.nowNanos() - pausedAtNanos > MAX_DELAY_BEFORE_FAILOVER.toNanos()) {
-            throw failure("this process stood still for a while; try again");
+            throw failure("this process stalled for too long while writes were paused; try again");
         }
         Map.Entry<NodeAddress, ReplicationInfo> newPrimary = promoteReplica(finalPosition);
         demoteOldPrimary(newPrimary.getKey());
@@ -121,7 +121,8 @@ final class Handover {
                     .getOrDefault(PING_PERIOD_SETTING, "10");
             setPingPeriod(periodSeconds); // checks the permission
         } catch (RedisCommandExecutionException e) {
-            LOG.info("{} may ping its replicas while it hands over: {}", oldPrimary, e.getMessage());
+            LOG.info(
+                    "Cannot suspend the replication pings of {} during the switchover: {}", oldPrimary, e.getMessage());
             return;
         }
         originalPingPeriodSeconds = periodSeconds;
@@ -141,7 +142,7 @@ final class Handover {
         oldPrimary.execute("CLIENT", "PAUSE", Long.toString(WRITE_PAUSE.toMillis()), "WRITE");
         ReplicationInfo info = context.fetchReplicationInfo(group.primary());
         if (info.role() != Role.PRIMARY) {
-            throw failure(oldPrimary + " is no longer a primary; a failover came first");
+            throw failure(oldPrimary + " is no longer a primary; a failover occurred in the meantime");
         }
         return info.position();
     }
@@ -157,7 +158,7 @@ final class Handover {
         for (NodeAddress candidate : decision.candidates()) {
             ReplicationInfo info = infoByNode.get(candidate);
             descriptions.add(candidate + " is at "
-                    + (info == null ? "an unknown place" : info.position().brief()));
+                    + (info == null ? "an unknown offset" : info.position().brief()));
         }
         return "the primary is at " + finalPosition.brief() + ", " + String.join(", ", descriptions);
     }
@@ -187,16 +188,17 @@ final class Handover {
         if (error != null) {
             reason = String.valueOf(error.getMessage());
         } else if (failoverReply.isDone()) {
-            reason = "no replica became primary within " + PROMOTION_TIMEOUT.toSeconds() + " s after " + sentinel
-                    + " had agreed to promote one";
+            reason = "no replica was promoted within " + PROMOTION_TIMEOUT.toSeconds() + " s after " + sentinel
+                    + " accepted SENTINEL FAILOVER";
         } else {
-            reason = sentinel + " did not answer SENTINEL FAILOVER within " + SENTINEL_REPLY_TIMEOUT.toMillis() + " ms";
+            reason = sentinel + " did not respond to SENTINEL FAILOVER within " + SENTINEL_REPLY_TIMEOUT.toMillis()
+                    + " ms";
         }
         checkNoSentinelSwitched(reason);
         cancelFailover();
         revertLatePromotion(poll, finalPosition);
-        throw failure(reason + ". The order was called off (SENTINEL RESET " + group.name()
-                + ", after which that sentinel needs some seconds to find the others again); see the sentinels' logs");
+        throw failure(reason + ". The failover was cancelled (SENTINEL RESET " + group.name()
+                + "; that sentinel needs a few seconds to rediscover the other servers); check the sentinels' logs");
     }
 
     private static Map.@Nullable Entry<NodeAddress, ReplicationInfo> findPromoted(
@@ -234,7 +236,7 @@ final class Handover {
             NodeAddress primary = reply.isDone() && !reply.isCompletedExceptionally() ? reply.join() : group.primary();
             if (!primary.equals(group.primary())) {
                 throw abortKeepingWritesPaused(
-                        reason + ", but " + connection + " names " + primary + " as the primary");
+                        reason + ", but " + connection + " reports " + primary + " as the primary");
             }
         });
     }
@@ -243,8 +245,8 @@ final class Handover {
     private SwitchoverException abortKeepingWritesPaused(String reason) {
         undo.discardLast();
         return SwitchoverErrors.leftChanged(
-                "The switchover was left unfinished: " + reason + ". Writes stay held back at " + oldPrimary
-                        + " for up to " + WRITE_PAUSE.toSeconds() + " s, within which the sentinels make it a replica");
+                "The switchover did not complete: " + reason + ". Writes remain paused on " + oldPrimary + " for up to "
+                        + WRITE_PAUSE.toSeconds() + " s, during which the sentinels will demote it to a replica");
     }
 
     private void cancelFailover() {
@@ -270,15 +272,16 @@ final class Handover {
         NodeAddress announced = group.announcedAddress(newPrimary);
         RedisException failure = context.retry(DEMOTION_TIMEOUT, () -> makeReplicaOf(oldPrimary, announced));
         if (failure != null) {
-            throw abortKeepingWritesPaused(newPrimary
-                    + " is the primary, but the old one could not be made its replica: " + failure.getMessage());
+            throw abortKeepingWritesPaused(
+                    newPrimary + " is the primary, but the old primary could not be demoted to a replica: "
+                            + failure.getMessage());
         }
         // The CLIENT UNPAUSE undo step is no longer needed.
         undo.discardLast();
         failure = context.retry(DEMOTION_TIMEOUT, () -> oldPrimary.execute("CLIENT", "UNPAUSE"));
         if (failure != null) {
-            remarks.add("Writers that had begun to wait at the old primary wait there for up to "
-                    + WRITE_PAUSE.toSeconds() + " s before they are turned away: " + failure.getMessage());
+            remarks.add("Cannot unpause the old primary, so writes blocked there will wait for up to "
+                    + WRITE_PAUSE.toSeconds() + " s before they are rejected: " + failure.getMessage());
         }
         String periodSeconds = originalPingPeriodSeconds;
         if (periodSeconds != null) {
@@ -290,13 +293,14 @@ final class Handover {
         rewriteConfig();
         Position forkPosition = new Position(finalPosition.replicationId(), info.forkOffset());
         if (forkPosition.offset() < finalPosition.offset()) {
-            throw SwitchoverErrors.leftChanged(
-                    "The switchover lost writes: " + to + " is the primary, and its history left the old one at "
-                            + forkPosition.brief() + ", but writes were acknowledged up to " + finalPosition.brief()
-                            + ". It must have restarted with less data after it was checked");
+            throw SwitchoverErrors.leftChanged("The switchover lost writes: " + to
+                    + " is the primary, and its replication history diverged from the old primary's at "
+                    + forkPosition.brief() + ", but writes were acknowledged up to " + finalPosition.brief()
+                    + ". The new primary must have restarted with less data after it was checked");
         }
         if (decision.target() != null && !decision.target().equals(to)) {
-            remarks.add("The sentinels chose " + to + " instead of " + decision.target() + "; it had all data as well");
+            remarks.add("The sentinels chose " + to + " instead of " + decision.target()
+                    + "; that replica was also fully in sync");
         }
         return new Switchover(
                 group.name(),
@@ -315,13 +319,17 @@ final class Handover {
             // restarting.
             RewriteRisk.assess(oldPrimary)
                     .ifPresentOrElse(
-                            risk -> context.warn("The file of " + group.primary()
-                                    + " was left as it is, since after CONFIG REWRITE " + risk
-                                    + ". Before you restart it, have its replicaof name the new primary. Else it starts as a primary,"
-                                    + " until the sentinels demote it and have it rewrite its file"),
+                            risk -> context.warn(
+                                    "The configuration file of " + group.primary()
+                                            + " was not updated, because after CONFIG REWRITE " + risk
+                                            + ". Before restarting the server, point replicaof in that file to the new primary."
+                                            + " Otherwise it starts as a primary until the sentinels demote it and rewrite the file"),
                             () -> oldPrimary.execute("CONFIG", "REWRITE"));
         } catch (RedisException e) {
-            LOG.info("The configuration file of {} still says that it is a primary: {}", oldPrimary, e.getMessage());
+            LOG.info(
+                    "The configuration file of {} could not be rewritten and still configures it as a primary: {}",
+                    oldPrimary,
+                    e.getMessage());
         }
     }
 

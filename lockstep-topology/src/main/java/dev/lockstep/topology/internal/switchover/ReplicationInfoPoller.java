@@ -46,7 +46,7 @@ final class ReplicationInfoPoller {
             try {
                 infoByNode.put(node, context.parseReplicationInfo(reply.join()));
             } catch (IllegalArgumentException e) {
-                LOG.debug("{} said something strange", node, e); // it is asked again
+                LOG.debug("Cannot parse the INFO reply of {}", node, e); // it is asked again
             }
         }
         pendingReplies.put(node, context.dataNode(node).send("INFO", "replication"));

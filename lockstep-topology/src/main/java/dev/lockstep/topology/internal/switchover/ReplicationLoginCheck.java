@@ -61,9 +61,10 @@ public final class ReplicationLoginCheck implements ReplicationLoginDecision.Log
         if (!decision.objections().isEmpty()) {
             String alternativeHint = decision.viableSuccessors().isEmpty()
                     ? ""
-                    : "; all could follow " + decision.viableSuccessors().get(0) + ", if that is the one that you name";
+                    : "; alternatively, promote " + decision.viableSuccessors().get(0)
+                            + ", from which all nodes can replicate";
             throw SwitchoverErrors.refused(
-                    String.join("; ", decision.objections()) + alternativeHint + ". These lines mend it",
+                    String.join("; ", decision.objections()) + alternativeHint + ". To fix this, run",
                     decision.fixCommands());
         }
         if (unreadableLoginReason == null) {
@@ -178,7 +179,7 @@ public final class ReplicationLoginCheck implements ReplicationLoginDecision.Log
             try {
                 return AclRules.isPsyncAllowed(connection.executeForList("ACL", "LIST"), login.aclUser())
                         ? null
-                        : "the user " + login.aclUser() + " may not run psync";
+                        : "user " + login.aclUser() + " is not allowed to run PSYNC";
             } catch (RedisCommandExecutionException e) {
                 return null;
             }

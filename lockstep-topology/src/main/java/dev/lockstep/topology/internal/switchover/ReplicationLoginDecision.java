@@ -1,5 +1,6 @@
 package dev.lockstep.topology.internal.switchover;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.Trials.Fix;
@@ -18,11 +19,12 @@ import org.jspecify.annotations.Nullable;
  * Decides whether every node of a shard could authenticate as a replica ({@code masteruser}, {@code masterauth}) at each possible next
  * primary ("successor"). Does no I/O itself.
  *
- * @param objections a message for each node that could not log in; empty if all could
+ * @param objectionMessages a message for each node that could not log in; empty if all could
  * @param viableSuccessors the successors at which all nodes could log in
  * @param fixes the steps that resolve the objections
  */
-public record ReplicationLoginDecision(List<String> objections, List<NodeAddress> viableSuccessors, List<Fix> fixes) {
+public record ReplicationLoginDecision(
+        List<Message> objectionMessages, List<NodeAddress> viableSuccessors, List<Fix> fixes) {
     /* Users and passwords are not replicated. A replica with other users than its primary works until it is promoted. Then no node can
      * replicate from it, and only the server logs show that. There are two fixes:
      * - The current primary accepts a login that the successor rejects: copy the primary's users to the successor. Clients will need them
@@ -57,7 +59,7 @@ public record ReplicationLoginDecision(List<String> objections, List<NodeAddress
             LoginTester tester,
             RedisCli cli) {
         Map<NodeAddress, ReplicationLogin> logins = new TreeMap<>(knownLogins);
-        List<String> objections = new ArrayList<>();
+        List<Message> objections = new ArrayList<>();
         List<NodeAddress> viableSuccessors = new ArrayList<>();
         Set<NodeAddress> successorsLackingUsers = new TreeSet<>();
         for (NodeAddress successor : successors) {
@@ -65,12 +67,14 @@ public record ReplicationLoginDecision(List<String> objections, List<NodeAddress
             logins.forEach((follower, login) -> {
                 String error = follower.equals(successor) ? null : tester.loginError(successor, login);
                 if (error != null) {
-                    String subject = (follower.equals(primary) && !demoted ? "the primary " : "replica ") + follower;
-                    objections.add(subject
-                            + (login.password() == null ? " has no masterauth, and" : "")
-                            + " could not follow " + successor + ", which answers "
-                            + (login.password() == null ? "" : "its masterauth ")
-                            + "with: " + error.replaceFirst("\\.( Are you sure .*)?$", ""));
+                    Message subject = follower.equals(primary) && !demoted
+                            ? Message.of("topology.server.primary", follower)
+                            : Message.of("topology.server.replica", follower);
+                    String reply = error.replaceFirst("\\.( Are you sure .*)?$", "");
+                    objections.add(
+                            login.password() == null
+                                    ? Message.of("topology.login.no-masterauth", subject, successor, reply)
+                                    : Message.of("topology.login.rejected", subject, successor, reply));
                     if (tester.loginError(primary, login) == null) {
                         successorsLackingUsers.add(successor);
                     }
@@ -84,6 +88,10 @@ public record ReplicationLoginDecision(List<String> objections, List<NodeAddress
                 ? List.of()
                 : planFixes(primary, successors, logins, successorsLackingUsers, tester, cli);
         return new ReplicationLoginDecision(objections, viableSuccessors, fixes);
+    }
+
+    List<String> objections() {
+        return objectionMessages.stream().map(Message::toString).toList();
     }
 
     List<String> fixCommands() {
@@ -121,10 +129,8 @@ public record ReplicationLoginDecision(List<String> objections, List<NodeAddress
                 successor -> fixes.add(new Fix(successor, Kind.USERS, AclCommands.copyUsers(cli, primary, successor))));
         for (NodeAddress node : nodesWithBadLogin) {
             if (validLogin == null) {
-                String instruction =
-                        "No server has a password that " + primary + " accepts. Set masteruser and masterauth of "
-                                + node + " to a user that may run ping, replconf and psync there";
-                fixes.add(new Fix(node, Kind.BY_HAND, instruction));
+                Message instruction = Message.of("topology.login.no-valid-password", primary, node);
+                fixes.add(new Fix(node, Kind.BY_HAND, instruction.toString(), instruction));
                 continue;
             }
             ReplicationLogin currentLogin = Objects.requireNonNull(logins.get(node));

@@ -21,7 +21,7 @@ final class RewriteRisk {
         if ("".equals(new InfoText(info).field("config_file"))) {
             return Optional.empty();
         }
-        String warningPrefix = "it does not start again if its start command or an included file names ";
+        String warningPrefix = "the server will fail to restart if its command line or an included file declares ";
         // Equipment parses a server's ACL users and modules. Only the modules are needed here.
         if (new Equipment(List.of(), info).loadsModules()) {
             return Optional.of(warningPrefix + "a module or a user");

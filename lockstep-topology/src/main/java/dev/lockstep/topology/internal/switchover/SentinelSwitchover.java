@@ -91,7 +91,7 @@ final class SentinelSwitchover {
 
     Switchover run(@Nullable NodeAddress requestedTarget) {
         try {
-            context.reportProgress("Looking at " + masterName + " ...");
+            context.reportProgress("Checking " + masterName + " ...");
             SentinelGroupSnapshot group = awaitStableSnapshot();
             // Chooses the sentinel that will run the failover, the possible successors, and the replica priorities to
             // set.
@@ -136,12 +136,11 @@ final class SentinelSwitchover {
                 ? String.valueOf(failure.getMessage())
                 : "The switchover failed: " + failure.getMessage();
         if (!manualSteps.isEmpty()) {
-            return SwitchoverErrors.leftChanged(
-                    message + ". To be put back by hand: " + String.join("; ", manualSteps));
+            return SwitchoverErrors.leftChanged(message + ". Revert manually: " + String.join("; ", manualSteps));
         }
         return failure instanceof SwitchoverException known
                 ? known
-                : SwitchoverErrors.leftUnchanged(message + ". All is as it was before");
+                : SwitchoverErrors.leftUnchanged(message + ". Nothing was changed");
     }
 
     /** Retries for a while if a sentinel flags a reachable replica as down (it may just be back), or an in-sync replica is unreachable. */
@@ -169,7 +168,7 @@ final class SentinelSwitchover {
         }
         Node primary = context.watcher().current().shards().get(0).primary();
         if (primary == null) {
-            throw SwitchoverErrors.refused(masterName + " has no primary now; try again when it has one");
+            throw SwitchoverErrors.refused(masterName + " currently has no primary; retry when a primary is available");
         }
         nodes.add(primary.address());
         nodes.forEach(node ->
@@ -253,16 +252,15 @@ final class SentinelSwitchover {
         if (uncheckedReason != null && !loginCheck.nodesDenyingConfigGet().isEmpty()) {
             Deployment deployment = context.watcher().deployment();
             throw SwitchoverErrors.refused(
-                    "it is not known whether all nodes could log in at the next primary, since " + uncheckedReason
-                            + ". To grant the permission, run these lines as a user who may change users",
+                    "cannot check that all nodes can authenticate to the new primary: " + uncheckedReason
+                            + ". To grant the permission, run these commands as a user with ACL SETUSER permission",
                     loginCheck.nodesDenyingConfigGet().stream()
                             .map(node -> AclCommands.grant(deployment, node, "+config|get"))
                             .toList());
         }
         if (uncheckedReason != null) {
             context.reportProgress(
-                    "Whether all nodes can log in at the next primary will only be seen afterwards, since "
-                            + uncheckedReason);
+                    "Cannot check in advance that all nodes can authenticate to the new primary: " + uncheckedReason);
         }
     }
 
@@ -274,13 +272,13 @@ final class SentinelSwitchover {
         String user =
                 SentinelVoteCheck.userWithoutVote(sentinel, context.watcher().deployment());
         if (user != null) {
-            context.reportProgress(sentinel + " refuses its vote to the user " + user
-                    + ", so a failover after a death may never begin. lockstep doctor has the line that fixes it");
+            context.reportProgress(sentinel + " rejects vote requests from user " + user
+                    + ", so automatic failover may never start. Run lockstep doctor for the fix");
         }
         String error = sentinel.executeForError("SENTINEL", "FLUSHCONFIG");
         if (error != null && ErrorCode.of(error) != ErrorCode.NOPERM) {
             context.reportProgress(sentinel + " cannot write its configuration file (" + error
-                    + "). After a restart it will name the old primary, or not start at all: make the file writable");
+                    + "). After a restart it will report the old primary, or fail to start; make the file writable");
         }
     }
 
@@ -290,11 +288,12 @@ final class SentinelSwitchover {
             try {
                 if (!replica.equals(group.primary())) {
                     RewriteRisk.assess(context.dataNode(replica))
-                            .ifPresent(risk -> context.warn("As in any failover, the sentinels will have " + replica
-                                    + " rewrite its file. After that " + risk + ". Check that before you restart it"));
+                            .ifPresent(risk -> context.warn(
+                                    "As in any failover, the sentinels will run CONFIG REWRITE on " + replica
+                                            + ". After that, " + risk + ". Check this before restarting the server"));
                 }
             } catch (RedisException e) {
-                LOG.info("It is not known what CONFIG REWRITE risks at {}: {}", replica, e.getMessage());
+                LOG.info("Cannot determine whether CONFIG REWRITE is safe on {}: {}", replica, e.getMessage());
             }
         }
     }
@@ -314,8 +313,8 @@ final class SentinelSwitchover {
                         == 1);
         if (!alone) {
             throw SwitchoverErrors.refused(
-                    "another switchover is under way: " + group.primary() + " has several connections named "
-                            + SwitchoverContext.CLIENT_NAME + " (CLIENT LIST); wait until it has ended");
+                    "another switchover is in progress: " + group.primary() + " has several connections named "
+                            + SwitchoverContext.CLIENT_NAME + " (CLIENT LIST); wait for it to finish");
         }
     }
 
@@ -334,17 +333,17 @@ final class SentinelSwitchover {
                     "CONFIG SET replica-priority " + oldPriority + " at " + replica,
                     () -> setPriority(replica, oldPriority));
             setPriority(replica, priority.toString());
-            context.reportProgress(
-                    "replica-priority of " + replica + " is " + priority + " for the moment, before: " + oldPriority);
+            context.reportProgress("Temporarily set replica-priority of " + replica + " to " + priority + " (was "
+                    + oldPriority + ")");
         });
-        context.reportProgress("Waiting until every sentinel has seen the priorities (up to 10 s) ...");
+        context.reportProgress("Waiting for all sentinels to pick up the new priorities (up to 10 s) ...");
         boolean propagated = context.await(PRIORITY_PROPAGATION_TIMEOUT, () -> {
             context.checkNotCancelled();
             return context.sentinels().stream()
                     .allMatch(sentinel -> reportsPriorities(sentinel, decision, expectedPriorities));
         });
         if (!propagated) {
-            throw new RedisException("not every sentinel has seen the replica-priorities " + expectedPriorities
+            throw new RedisException("not all sentinels picked up the replica priorities " + expectedPriorities
                     + " within " + PRIORITY_PROPAGATION_TIMEOUT.toSeconds() + " s");
         }
     }
@@ -371,15 +370,14 @@ final class SentinelSwitchover {
 
     /** Also runs CONFIG REWRITE, because the sentinels have made the replicas persist the temporary priorities. */
     private void restoreSettings(SwitchoverDecision decision) {
-        remarks.addAll(undo.undoAll().stream()
-                .map(step -> "To be put back by hand: " + step)
-                .toList());
+        remarks.addAll(
+                undo.undoAll().stream().map(step -> "Revert manually: " + step).toList());
         for (NodeAddress replica : decision.priorityChanges().keySet()) {
             try {
                 context.dataNode(replica).execute("CONFIG", "REWRITE");
             } catch (RedisException e) {
                 LOG.info(
-                        "The configuration file of {} may have another replica-priority now: {}",
+                        "The configuration file of {} may still contain the temporary replica-priority: {}",
                         replica,
                         e.getMessage());
             }
@@ -388,7 +386,7 @@ final class SentinelSwitchover {
 
     /** Waits a limited time until all sentinels and nodes have noticed the new primary. */
     private void awaitConvergence(SentinelGroupSnapshot group, Switchover result) {
-        context.reportProgress("Waiting until every sentinel names it, and the others follow it ...");
+        context.reportProgress("Waiting for all sentinels and replicas to switch to the new primary ...");
         Set<NodeAddress> expectedReplicas = new TreeSet<>(group.connectedNodes());
         expectedReplicas.remove(result.to());
         FollowerCheck followers = new FollowerCheck(context, result.to(), expectedReplicas);
@@ -397,7 +395,7 @@ final class SentinelSwitchover {
             pending.clear();
             for (SentinelState sentinel : group.sentinels()) {
                 if (!reportsHealthyPrimary(sentinel.address(), result.to())) {
-                    pending.add("sentinel " + sentinel.address() + " does not name it yet");
+                    pending.add("sentinel " + sentinel.address() + " does not report the new primary yet");
                 }
             }
             pending.addAll(followers.describePending());
@@ -410,8 +408,8 @@ final class SentinelSwitchover {
                 throw new SwitchoverReversal(context, result.from(), result.to(), unableToFollow)
                         .tryReverse(() -> switchBack(group, result.from(), followers));
             }
-            remarks.add("After " + CONVERGENCE_TIMEOUT.toSeconds() + " s some servers have not noticed yet: "
-                    + String.join("; ", pending));
+            remarks.add("Some servers have not picked up the new primary after " + CONVERGENCE_TIMEOUT.toSeconds()
+                    + " s: " + String.join("; ", pending));
         }
     }
 

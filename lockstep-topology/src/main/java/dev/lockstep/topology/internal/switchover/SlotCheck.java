@@ -30,9 +30,9 @@ final class SlotCheck {
         BitSet staleSlots = (BitSet) replicaView.clone();
         staleSlots.andNot(owned);
         if (!missingSlots.isEmpty()) {
-            return "has not heard yet that its primary owns " + describe(missingSlots);
+            return "is still unaware that its primary owns " + describe(missingSlots);
         }
-        return staleSlots.isEmpty() ? null : "has not heard yet that its primary gave up " + describe(staleSlots);
+        return staleSlots.isEmpty() ? null : "is still unaware that its primary no longer owns " + describe(staleSlots);
     }
 
     private static String describe(BitSet slots) {

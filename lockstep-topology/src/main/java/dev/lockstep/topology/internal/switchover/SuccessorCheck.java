@@ -64,8 +64,8 @@ final class SuccessorCheck {
         } else if (!objections.isEmpty()) {
             throw SwitchoverErrors.refused(
                     String.join("; ", objections)
-                            + ". To go on all the same, add --accept-differences (in Java: acceptDifferences)"
-                            + ". These lines fix it until that server restarts, and lockstep doctor has those that last",
+                            + ". To proceed anyway, add --accept-differences (in Java: acceptDifferences)"
+                            + ". These commands fix the problem until the server restarts (run lockstep doctor for a permanent fix)",
                     fixCommands);
         }
     }
@@ -77,12 +77,12 @@ final class SuccessorCheck {
         try {
             users = connection.executeForList("ACL", "LIST");
         } catch (RedisCommandExecutionException e) {
-            context.warn("The users of " + node + " are not compared, since " + e.getMessage());
+            context.warn("Cannot compare the ACL users of " + node + ": " + e.getMessage());
         }
         try {
             Equipment.SETTINGS.forEach(name -> settings.putAll(connection.executeForMap("CONFIG", "GET", name)));
         } catch (RedisCommandExecutionException e) {
-            context.warn("The settings of " + node + " are not compared, since " + e.getMessage());
+            context.warn("Cannot compare the settings of " + node + ": " + e.getMessage());
         }
         String info = connection.execute("INFO");
         return new NodeSetup(node, new InfoText(info), new Equipment(users, info), settings);
@@ -94,24 +94,27 @@ final class SuccessorCheck {
             return;
         }
         Set<String> idle = new HashSet<>(lockedOut);
-        String usageNote = "it is connected now";
+        String usageNote = "the user is currently connected";
         try {
             idle.removeAll(connectedUsers(current.address));
         } catch (RedisException e) {
             idle.clear(); // any of them may be connected
-            usageNote = "it is not known whether it is connected now, since " + e.getMessage();
+            usageNote = "the user may be connected; the check failed: " + e.getMessage();
         }
         for (String user : lockedOut) {
-            String message = "the user " + user + " could not log in at " + candidate.address + " as it does at "
-                    + current.address + " (servers do not replicate users)";
+            String message = "user " + user + " could not authenticate to " + candidate.address
+                    + " with the credentials that work on " + current.address + " (ACL users are not replicated)";
             if (idle.contains(user)) {
-                context.warn(message + ", but it is not connected now. lockstep doctor has the line that copies it");
+                context.warn(
+                        message
+                                + ", but the user is not currently connected. Run lockstep doctor for the command that copies the user");
             } else {
                 String copyCommand = current.usersAndModules.copyUser(cli, user, current.address, candidate.address);
                 boolean hasQuote = current.usersAndModules.usersWithQuotes().contains(user);
                 objections.add(message + ", and " + usageNote
                         + (hasQuote
-                                ? ". It has a quote: without an aclfile, a server with it does not start after CONFIG REWRITE"
+                                ? ". The user's definition contains a quote character: without an"
+                                        + " aclfile, a server with this user fails to start after CONFIG REWRITE"
                                 : ""));
                 fixCommands.add(hasQuote ? ShellText.decision(copyCommand) : copyCommand);
             }
@@ -133,8 +136,9 @@ final class SuccessorCheck {
 
     private void checkWrites(NodeSetup current, NodeSetup candidate, int replicaCount) {
         if (Long.parseLong(candidate.settings.getOrDefault(MIN_REPLICAS_SETTING, "0")) > replicaCount) {
-            objections.add(candidate.address + " would refuse all writes: its " + MIN_REPLICAS_SETTING + " is "
-                    + candidate.settings.get(MIN_REPLICAS_SETTING) + ", and it would have " + replicaCount);
+            objections.add(candidate.address + " would reject all writes: its " + MIN_REPLICAS_SETTING + " is "
+                    + candidate.settings.get(MIN_REPLICAS_SETTING) + ", but it would have " + replicaCount
+                    + (replicaCount == 1 ? " replica" : " replicas"));
             fixCommands.add(ShellText.decision(
                     cli.at(candidate.address, "CONFIG SET " + MIN_REPLICAS_SETTING + " " + replicaCount)));
         }
@@ -146,7 +150,7 @@ final class SuccessorCheck {
         if (maxMemoryBytes > 0
                 && usedBytes > maxMemoryBytes
                 && (primaryMaxMemoryBytes == 0 || primaryMaxMemoryBytes > maxMemoryBytes)) {
-            objections.add(candidate.address + " would evict keys or refuse writes at once: it uses " + usedBytes
+            objections.add(candidate.address + " would evict keys or reject writes immediately: it uses " + usedBytes
                     + " bytes, and its maxmemory is " + maxMemoryBytes);
             fixCommands.add(
                     ShellText.decision(cli.at(candidate.address, "CONFIG SET maxmemory " + primaryMaxMemoryBytes)));
@@ -157,10 +161,10 @@ final class SuccessorCheck {
         List<String> differences = new ArrayList<>();
         current.usersAndModules
                 .modulesMissingAt(candidate.usersAndModules)
-                .forEach(name -> differences.add("it lacks the module " + name));
+                .forEach(name -> differences.add("module " + name + " is not loaded"));
         current.usersAndModules
                 .usersWithOtherRightsAt(candidate.usersAndModules)
-                .forEach(user -> differences.add("the user " + user + " has other permissions"));
+                .forEach(user -> differences.add("user " + user + " has different permissions"));
         for (String name : Equipment.SETTINGS) {
             String primaryValue = current.settings.get(name);
             String candidateValue = candidate.settings.get(name);
@@ -170,7 +174,7 @@ final class SuccessorCheck {
         }
         if (!differences.isEmpty()) {
             context.warn(candidate.address + " differs from the primary: " + String.join("; ", differences)
-                    + ". lockstep doctor has the lines that make them alike");
+                    + ". Run lockstep doctor for the commands that align the two servers");
         }
     }
 }

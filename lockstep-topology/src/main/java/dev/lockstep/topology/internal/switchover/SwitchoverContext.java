@@ -113,8 +113,8 @@ public final class SwitchoverContext implements AutoCloseable {
             case CLUSTER -> new ClusterSwitchover(this).run(target);
             case STANDALONE ->
                 throw SwitchoverErrors.refused(
-                        "redis:// names a server that no sentinel watches, so its clients would not learn of"
-                                + " another primary; give the sentinels (redis-sentinel://host:26379#name) or a cluster"
+                        "redis:// addresses a standalone server, whose clients would not discover the new"
+                                + " primary; specify the sentinels (redis-sentinel://host:26379#name) or a cluster"
                                 + " (redis-cluster://host:port)");
         };
     }
@@ -144,7 +144,7 @@ public final class SwitchoverContext implements AutoCloseable {
     /** Throws if the caller has asked to stop. Call it before each step that cannot be undone. */
     void checkNotCancelled() {
         if (cancelRequested && !cancellationDisabled) {
-            throw new RedisException("it was stopped");
+            throw new RedisException("the operation was cancelled");
         }
     }
 

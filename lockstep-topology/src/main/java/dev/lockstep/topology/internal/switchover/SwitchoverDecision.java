@@ -1,6 +1,7 @@
 package dev.lockstep.topology.internal.switchover;
 
 import dev.lockstep.topology.Electorate;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
@@ -70,19 +71,21 @@ record SwitchoverDecision(
         if (!electorate.hasMajority()) {
             // count() and cure() are phrases: how many sentinels reply, and what to do about the others.
             throw SwitchoverErrors.refused(
-                    electorate.count() + ", and a majority must; " + describeErrors(group) + electorate.cure(),
+                    electorate.count() + ", but a majority is required" + describeErrors(group) + ". "
+                            + electorate.cure(),
                     group.sentinelResetCommands());
         }
         for (SentinelState sentinel : group.sentinels()) {
             if (!sentinel.primary().equals(group.primary())) {
-                throw SwitchoverErrors.refused("sentinel " + sentinel.address() + " names " + sentinel.primary()
-                        + " as the primary, but " + group.primary()
-                        + " is; if a failover is under way, try again in some seconds");
+                throw SwitchoverErrors.refused("sentinel " + sentinel.address() + " reports " + sentinel.primary()
+                        + " as the primary instead of " + group.primary()
+                        + "; if a failover is in progress, retry in a few seconds");
             }
             if (!sentinel.flags().equals(Set.of("master"))) {
-                throw SwitchoverErrors.refused("sentinel " + sentinel.address() + " says of the primary: "
-                        + String.join(", ", new TreeSet<>(sentinel.flags()))
-                        + "; expected no more than: master. Try again when it does");
+                throw SwitchoverErrors.refused(
+                        "sentinel " + sentinel.address() + " reports these flags for the primary: "
+                                + String.join(", ", new TreeSet<>(sentinel.flags()))
+                                + "; expected only master. Retry when the other flags have cleared");
             }
         }
     }
@@ -90,31 +93,31 @@ record SwitchoverDecision(
     private static String describeErrors(SentinelGroupSnapshot group) {
         return group.errorByServer().isEmpty()
                 ? ""
-                : group.errorByServer().values().stream().sorted().collect(Collectors.joining("; ")) + "; ";
+                : "; " + group.errorByServer().values().stream().sorted().collect(Collectors.joining("; "));
     }
 
     private static void checkPrimary(SentinelGroupSnapshot group) {
         ReplicationInfo info = group.infoByNode().get(group.primary());
         if (info == null || info.role() != Role.PRIMARY) {
             throw SwitchoverErrors.refused("the primary " + group.primary() + " "
-                    + (info == null ? "does not answer" : "says that it is a replica")
-                    + "; that needs a failover, not a switchover");
+                    + (info == null ? "is unreachable" : "reports that it is a replica")
+                    + "; this requires a failover, not a switchover");
         }
     }
 
     private static NodeAddress resolveTarget(SentinelGroupSnapshot group, NodeAddress requestedTarget) {
         if (requestedTarget.equals(group.primary())) {
-            throw SwitchoverErrors.refused(requestedTarget + " is the primary of " + group.name() + " already");
+            throw SwitchoverErrors.refused(requestedTarget + " is already the primary of " + group.name());
         }
         NodeAddress target = group.replicas().stream()
                 .filter(replica -> replica.equals(requestedTarget)
                         || group.announcedAddress(replica).equals(requestedTarget))
                 .findFirst()
-                .orElseThrow(() -> SwitchoverErrors.refused(requestedTarget + " is not a replica of " + group.name()
-                        + " that its sentinels know; they know " + group.replicas()));
+                .orElseThrow(() -> SwitchoverErrors.refused(requestedTarget + " is not a known replica of "
+                        + group.name() + "; the sentinels list " + group.replicas()));
         if (Integer.valueOf(0).equals(group.priority(target))) {
-            throw SwitchoverErrors.refused(target + " has replica-priority 0, which says that it must never be"
-                    + " primary; to allow it, set another one (CONFIG SET replica-priority 100)");
+            throw SwitchoverErrors.refused(target + " has replica-priority 0, so it must never be promoted; to allow"
+                    + " promotion, change the priority (CONFIG SET replica-priority 100)");
         }
         return target;
     }
@@ -122,7 +125,7 @@ record SwitchoverDecision(
     private static List<NodeAddress> checkedCandidates(SentinelGroupSnapshot group) {
         if (group.replicas().isEmpty()) {
             throw SwitchoverErrors.refused(
-                    group.name() + " has no replica that its sentinels know; add one, and wait until it is in sync");
+                    group.name() + " has no replica known to its sentinels; add one, and wait until it is in sync");
         }
         ReplicationInfo primaryInfo = group.infoByNode().get(group.primary());
         List<NodeAddress> candidates = new ArrayList<>();
@@ -143,20 +146,21 @@ record SwitchoverDecision(
         }
         if (candidates.isEmpty()) {
             throw SwitchoverErrors.refused("all replicas of " + group.name() + " (" + group.replicas()
-                    + ") have replica-priority 0, which says that they must never be primary");
+                    + ") have replica-priority 0, so they must never be promoted");
         }
         return candidates;
     }
 
     private static SwitchoverException unreachableReplicaError(SentinelGroupSnapshot group, NodeAddress replica) {
-        String reason = group.errorByServer().getOrDefault(replica, "nothing was heard of it");
+        String reason = group.errorByServer().getOrDefault(replica, "no response");
         if (group.isUnreachableButInSync(replica)) { // despite retries, so its address is the likely cause
-            return SwitchoverErrors.refused("replica " + replica + " "
-                    + AnnouncedAddress.describeProblem(group.announcedAddress(replica), reason, false));
+            return SwitchoverErrors.refused("replica " + replica + " is "
+                    + AnnouncedAddress.describeProblem(
+                            group.announcedAddress(replica), Message.verbatim(reason), false));
         }
         return SwitchoverErrors.refused(
-                "replica " + replica + " does not answer, and a sentinel might choose it when it comes back: " + reason
-                        + ". Bring it back, or, if it is gone for good, have every sentinel forget it",
+                "replica " + replica + " is unreachable, and a sentinel might promote it if it recovers: " + reason
+                        + ". Restart the replica or, if it was removed permanently, reset every sentinel",
                 group.sentinelResetCommands());
     }
 
@@ -171,11 +175,11 @@ record SwitchoverDecision(
             SentinelState flagging = group.sentinelWronglyFlaggingDown(successor);
             if (flagging != null) {
                 throw SwitchoverErrors.refused(
-                        messagePrefix + "sentinel " + flagging.address() + " takes replica " + successor
-                                + " for dead, though it answers here, and would still do so after a switchover. If"
-                                + " the two reach each other, the sentinel's login (auth-user, auth-pass) works at"
-                                + " the primary but not at the replica. This gives the replica the users of the"
-                                + " primary",
+                        messagePrefix + "sentinel " + flagging.address() + " flags replica " + successor
+                                + " as down although it is reachable from this host, and would still do so"
+                                + " after a switchover. If the network between them works, the sentinel's"
+                                + " credentials (auth-user, auth-pass) are valid on the primary but not on"
+                                + " the replica. To copy the primary's ACL users to the replica, run",
                         List.of(AclCommands.copyUsers(group.cli(), group.primary(), successor)));
             }
         }
@@ -191,17 +195,17 @@ record SwitchoverDecision(
                                     ? candidates.contains(replica.address())
                                     : target.equals(replica.address())));
             if (sentinel.tilt()) {
-                reasons.add(sentinel.address() + " is in TILT mode and acts on nothing for 30 s");
+                reasons.add(sentinel.address() + " is in TILT mode and takes no action for 30 s");
             } else if (sentinel.quorumError() != null) {
                 reasons.add(sentinel.quorumError());
             } else if (!seesCandidate) {
-                reasons.add(sentinel.address() + " does not see "
-                        + (target == null ? "any replica that may be promoted" : target) + " well");
+                reasons.add(sentinel.address() + " does not report "
+                        + (target == null ? "any promotable replica" : target) + " as healthy");
             } else {
                 return sentinel.address();
             }
         }
-        String message = "no sentinel can do it now: " + String.join("; ", reasons);
+        String message = "no sentinel can currently perform the failover: " + String.join("; ", reasons);
         checkSentinelsReach(group, successors(target, candidates), message + "; ");
         throw SwitchoverErrors.refused(message);
     }

@@ -30,7 +30,7 @@ final class SwitchoverErrors {
      */
     static SwitchoverException refused(String reason, List<String> fixCommands) {
         String commentedOutHint = fixCommands.stream().anyMatch(ShellText::isDecision)
-                ? ". A line with # is for you to decide, and runs without the #"
+                ? " (review any command that starts with #, and remove the # to run it)"
                 : "";
         return leftUnchanged("The switchover was refused: " + reason + commentedOutHint + ":\n  "
                 + String.join("\n  ", fixCommands) + "\nNothing was changed");

@@ -30,11 +30,11 @@ record SwitchoverReversal(
     SwitchoverException tryReverse(Supplier<Switchover> switchBack) {
         ReplicationLoginDecision loginsAtNewPrimary = checkLoginsAt(newPrimary);
         String reason = loginsAtNewPrimary.objections().isEmpty()
-                ? describeNodes() + " could not follow " + newPrimary + ", as their logs say"
+                ? describeNodes() + " could not replicate from " + newPrimary + " (see the server logs)"
                 : String.join("; ", loginsAtNewPrimary.objections());
         String obstacle = findObstacle();
         if (obstacle == null) {
-            context.reportProgress(reason + "; going back to " + oldPrimary + " ...");
+            context.reportProgress(reason + "; switching back to " + oldPrimary + " ...");
             context.disableCancellation();
             // A node that has just changed its role may be busy for a moment.
             for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
@@ -43,13 +43,13 @@ record SwitchoverReversal(
                     String remarks = result.remarks().isEmpty() ? "" : ". " + String.join("; ", result.remarks());
                     return new SwitchoverException(
                             !result.to().equals(oldPrimary),
-                            "The switchover was undone: " + reason + ". " + result.to()
+                            "The switchover was rolled back: " + reason + ". " + result.to()
                                     + " is the primary again, and no acknowledged write was lost" + remarks + ". "
                                     + describeFixes(loginsAtNewPrimary));
                 } catch (SwitchoverException e) {
                     if (e.changed()) {
                         return SwitchoverErrors.leftChanged(
-                                "The switchover was to be undone, since " + reason + ". " + e.getMessage());
+                                "A rollback of the switchover was attempted because " + reason + ". " + e.getMessage());
                     }
                     obstacle = String.valueOf(e.getMessage());
                 } catch (RedisException e) {
@@ -58,7 +58,8 @@ record SwitchoverReversal(
             }
         }
         return SwitchoverErrors.leftChanged(newPrimary + " is the primary now, and no acknowledged write was lost, but "
-                + reason + ". This was not undone: " + obstacle + ". " + describeFixes(loginsAtNewPrimary));
+                + reason + ". The switchover was not rolled back: " + obstacle + ". "
+                + describeFixes(loginsAtNewPrimary));
     }
 
     private String describeNodes() {
@@ -79,7 +80,7 @@ record SwitchoverReversal(
     /** Why switching back would lose writes or would not help; null if no obstacle is known. */
     private @Nullable String findObstacle() {
         if (unableToFollow.contains(oldPrimary)) {
-            return oldPrimary + " lacks what " + newPrimary + " has taken since";
+            return oldPrimary + " is missing the writes that " + newPrimary + " has accepted since";
         }
         List<String> objections = checkLoginsAt(oldPrimary).objections();
         return objections.isEmpty() ? null : String.join("; ", objections);
@@ -87,10 +88,11 @@ record SwitchoverReversal(
 
     private String describeFixes(ReplicationLoginDecision loginsAtNewPrimary) {
         if (!loginsAtNewPrimary.fixCommands().isEmpty()) {
-            return "These lines let all follow " + newPrimary + ":\n  "
+            return "To let all nodes replicate from " + newPrimary + ", run:\n  "
                     + String.join("\n  ", loginsAtNewPrimary.fixCommands());
         }
-        return "If the logs say \"Unable to AUTH\", give them a masteruser and masterauth that " + newPrimary
-                + " accepts. lockstep doctor has the lines, for a user that may run CONFIG GET";
+        return "If the logs contain \"Unable to AUTH\", set masteruser and"
+                + " masterauth on those servers to credentials that " + newPrimary
+                + " accepts. For the commands, run lockstep doctor as a user with CONFIG GET permission";
     }
 }

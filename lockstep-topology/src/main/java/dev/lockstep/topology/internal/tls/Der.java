@@ -41,7 +41,7 @@ final class Der {
             }
         }
         if (length < 0 || length > bytes.length - start) {
-            throw new IndexOutOfBoundsException("an element is longer than what it is in");
+            throw new IndexOutOfBoundsException("DER element is longer than its enclosing element");
         }
         position = start + length;
         return Arrays.copyOfRange(bytes, start, position);

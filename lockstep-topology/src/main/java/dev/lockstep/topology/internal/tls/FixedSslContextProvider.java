@@ -24,7 +24,7 @@ final class FixedSslContextProvider extends Provider {
     private static final long serialVersionUID = 1;
 
     FixedSslContextProvider(SSLContext context) {
-        super("lockstep-ready-tls", "1", "Hands out one SSLContext that is set up already");
+        super("lockstep-ready-tls", "1", "Provides a preconfigured SSLContext");
         putService(new Service(this, "SSLContext", "TLS", DelegatingSpi.class.getName(), null, null) {
             @Override
             public Object newInstance(@Nullable Object parameter) throws NoSuchAlgorithmException {

@@ -46,7 +46,7 @@ final class Pem {
         try {
             return FileText.decode(file, CodingErrorAction.REPLACE);
         } catch (CharacterCodingException e) {
-            throw new IllegalStateException("Mistakes are replaced", e);
+            throw new IllegalStateException("Unexpected decoding error in REPLACE mode", e);
         }
     }
 

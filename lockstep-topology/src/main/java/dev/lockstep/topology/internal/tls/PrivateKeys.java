@@ -38,7 +38,7 @@ final class PrivateKeys {
                 try {
                     return read(block, password);
                 } catch (IndexOutOfBoundsException e) {
-                    throw new GeneralSecurityException("its private key is cut short or damaged", e);
+                    throw new GeneralSecurityException("the private key is truncated or corrupt", e);
                 }
             }
         }
@@ -47,8 +47,7 @@ final class PrivateKeys {
 
     private static PrivateKey read(Pem block, @Nullable String password) throws GeneralSecurityException {
         if (block.hasLegacyEncryption()) {
-            throw new GeneralSecurityException(
-                    "its private key is encrypted in a way that only OpenSSL knows; " + CONVERT_HINT);
+            throw new GeneralSecurityException("the private key uses legacy OpenSSL encryption; " + CONVERT_HINT);
         }
         return switch (block.label()) {
             case "PRIVATE KEY" -> ofPkcs8(block.bytes());
@@ -56,11 +55,11 @@ final class PrivateKeys {
             case "RSA PRIVATE KEY" -> ofPkcs8(wrapInPkcs8(block.bytes(), RSA_ALGORITHM_ID));
             case "EC PRIVATE KEY" -> ofPkcs8(wrapInPkcs8(block.bytes(), EC_ALGORITHM_ID, curve(block.bytes())));
             case "OPENSSH PRIVATE KEY" ->
-                throw new GeneralSecurityException("its private key is in the form of OpenSSH; convert a copy of it:"
+                throw new GeneralSecurityException("the private key is in OpenSSH format; convert a copy of it:"
                         + " ssh-keygen -p -m PKCS8 -f COPY");
             default ->
                 throw new GeneralSecurityException(
-                        "its private key has the unknown form " + block.label() + "; " + CONVERT_HINT);
+                        "the private key has the unsupported format " + block.label() + "; " + CONVERT_HINT);
         };
     }
 
@@ -80,13 +79,13 @@ final class PrivateKeys {
                 return part;
             }
         }
-        throw new GeneralSecurityException("its private key does not name its curve; " + CONVERT_HINT);
+        throw new GeneralSecurityException("the EC private key does not specify a named curve; " + CONVERT_HINT);
     }
 
     private static byte[] decrypt(byte[] key, @Nullable String password) throws GeneralSecurityException {
         if (password == null) {
             throw new GeneralSecurityException(
-                    "its private key is encrypted; give its password with keyPassword or keyPasswordFile");
+                    "the private key is encrypted; specify its password with keyPassword or keyPasswordFile");
         }
         String algorithm = "";
         try {
@@ -104,12 +103,12 @@ final class PrivateKeys {
             return info.getKeySpec(cipher).getEncoded();
         } catch (NoSuchAlgorithmException | IOException e) {
             throw new GeneralSecurityException(
-                    "its private key is encrypted in a way that Java does not know"
+                    "the private key uses an encryption algorithm that Java does not support"
                             + (algorithm.isEmpty() ? "" : " (" + algorithm + ")") + "; " + CONVERT_HINT,
                     e);
         } catch (GeneralSecurityException e) {
             throw new GeneralSecurityException(
-                    "the password of keyPassword or keyPasswordFile does not open its private key", e);
+                    "cannot decrypt the private key; check keyPassword or keyPasswordFile", e);
         }
     }
 
@@ -123,7 +122,7 @@ final class PrivateKeys {
             }
         }
         throw new GeneralSecurityException(
-                "its private key is damaged, or of an algorithm that Java does not know; expected one of "
+                "the private key is corrupt or uses an unsupported algorithm; expected one of "
                         + String.join(", ", ALGORITHMS));
     }
 }

@@ -69,7 +69,7 @@ final class TlsFiles {
             try {
                 content = read();
             } catch (IllegalArgumentException e) {
-                LOG.warn("{}. Lockstep keeps the previous certificates and key", e.getMessage());
+                LOG.warn("{}. Continuing with the previous certificates and key", e.getMessage());
             }
         }
         return content;
@@ -118,16 +118,17 @@ final class TlsFiles {
             throws GeneralSecurityException, IOException {
         PrivateKey key = PrivateKeys.readFirst(blocks, password);
         if (key == null) {
-            throw new GeneralSecurityException("it has no private key, only "
+            throw new GeneralSecurityException("the file contains no private key, only "
                     + String.join(", ", blocks.stream().map(Pem::label).toList())
-                    + "; are certFile and keyFile exchanged?");
+                    + "; check whether certFile and keyFile are swapped");
         }
         if (certFile.equals(keyFile) && blocks.stream().noneMatch(TlsFiles::isCertificate)) {
-            throw new GeneralSecurityException("it has no certificate beside the key; name its file with certFile");
+            throw new GeneralSecurityException(
+                    "the file contains a key but no certificate; specify the certificate with certFile");
         }
         List<X509Certificate> chain = parseCertificates("certFile", certFile, readBytes("certFile", certFile));
         if (!isKeyPair(key, chain.get(0).getPublicKey())) {
-            throw new GeneralSecurityException("it is not the key of the first certificate in certFile " + certFile);
+            throw new GeneralSecurityException("the key does not match the first certificate in certFile " + certFile);
         }
         KeyStore store = KeyStore.getInstance("PKCS12");
         store.load(null, EMPTY_PASSWORD);
@@ -138,8 +139,9 @@ final class TlsFiles {
     private static KeyManagerFactory ofKeyStore(Path certFile, Path keyFile, @Nullable String password)
             throws GeneralSecurityException {
         if (!certFile.equals(keyFile)) {
-            throw new GeneralSecurityException("it is not PEM; expected -----BEGIN PRIVATE KEY-----, or a key store"
-                    + " (.p12, .pfx) that has the certificate in it, without certFile");
+            throw new GeneralSecurityException(
+                    "the file is not in PEM format; expected -----BEGIN PRIVATE KEY-----, or a key store"
+                            + " (.p12, .pfx) that contains the certificate, with certFile unset");
         }
         char[] secret = password == null ? new char[0] : password.toCharArray();
         KeyStore store;
@@ -148,13 +150,13 @@ final class TlsFiles {
         } catch (IOException e) {
             throw new GeneralSecurityException(
                     password == null
-                            ? "it is a key store with a password, or damaged; give the password with keyPassword or"
+                            ? "the key store is password-protected or corrupt; specify the password with keyPassword or"
                                     + " keyPasswordFile"
-                            : "the password of keyPassword or keyPasswordFile does not open it, or it is damaged",
+                            : "the key store is corrupt, or the password in keyPassword or keyPasswordFile is wrong",
                     e);
         } catch (GeneralSecurityException e) {
             throw new GeneralSecurityException(
-                    "it is neither PEM nor a key store; expected -----BEGIN PRIVATE KEY-----, or a file such as"
+                    "the file is neither PEM nor a key store; expected -----BEGIN PRIVATE KEY-----, or a file such as"
                             + " client.p12",
                     e);
         }
@@ -163,7 +165,7 @@ final class TlsFiles {
                 return keyManagers(store, secret);
             }
         }
-        throw new GeneralSecurityException("it is a key store without a private key; expected that of this client");
+        throw new GeneralSecurityException("the key store contains no private key; expected the client's private key");
     }
 
     private static KeyManagerFactory keyManagers(KeyStore store, char[] password) throws GeneralSecurityException {
@@ -224,7 +226,7 @@ final class TlsFiles {
 
     private static IllegalArgumentException noCertificate(String option, Path file, @Nullable Exception cause) {
         return new IllegalArgumentException(
-                option + " " + file + " has no certificate that can be read; expected a PEM file with"
+                option + " " + file + " contains no readable certificate; expected a PEM file with"
                         + " -----BEGIN CERTIFICATE-----",
                 cause);
     }

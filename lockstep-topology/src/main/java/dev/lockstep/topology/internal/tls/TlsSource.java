@@ -21,8 +21,8 @@ public record TlsSource(@Nullable SSLContext sslContext, Supplier<@Nullable Stri
             return new TlsFiles(tls, keyPassword)::applyTo;
         }
         if (tls.caFile() != null || tls.keyFile() != null || tls.verifyPeer() == SslVerifyMode.NONE) {
-            throw new IllegalArgumentException("An SSLContext is given, which says whom to trust and which certificate"
-                    + " to show; leave out caFile, certFile, keyFile and verifyPeer=none, or the context");
+            throw new IllegalArgumentException("An SSLContext defines its own trust store and client certificate, so it"
+                    + " cannot be combined with caFile, certFile, keyFile or verifyPeer=none");
         }
         return new FixedSslContextProvider(sslContext)::applyTo;
     }

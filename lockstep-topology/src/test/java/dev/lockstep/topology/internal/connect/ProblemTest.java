@@ -30,7 +30,7 @@ class ProblemTest {
     void what_has_no_message_is_told_in_words_all_the_same() {
         assertThat(Problem.of(new CompletionException(new TimeoutException()), PLAIN)
                         .text())
-                .isEqualTo("it does not answer in time");
+                .isEqualTo("timed out waiting for a response");
         assertThat(Problem.of(new IllegalStateException(), PLAIN).text()).isEqualTo("IllegalStateException");
     }
 
@@ -41,10 +41,12 @@ class ProblemTest {
         Throwable failure = new RedisConnectionException("Unable to connect", new IllegalStateException(message));
 
         assertThat(Problem.of(failure, PLAIN))
-                .isEqualTo(
-                        Problem.temporary(
-                                TopologyException.Kind.UNREACHABLE,
-                                "it closes new connections, as a proxy does that has no server behind it; if it wants TLS, use rediss…://"));
+                .returns(TopologyException.Kind.UNREACHABLE, Problem::kind)
+                .returns(false, Problem::permanent)
+                .returns(ProblemCause.OTHER, Problem::cause)
+                .returns(
+                        "the server closes new connections, like a proxy without a backend; if the server requires TLS, use rediss…://",
+                        Problem::text);
     }
 
     static Stream<Arguments> failures() {
@@ -56,7 +58,7 @@ class ProblemTest {
                 arguments(new UnknownHostException(), ProblemCause.UNKNOWN_HOST, false, true),
                 arguments(new SocketException("No route to host"), ProblemCause.NO_ROUTE, false, true),
                 arguments(new SocketException("Network is unreachable"), ProblemCause.NO_ROUTE, false, true),
-                arguments(new IllegalStateException("nothing listens there"), ProblemCause.OTHER, false, false));
+                arguments(new IllegalStateException("connection refused"), ProblemCause.OTHER, false, false));
     }
 
     @ParameterizedTest

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 /** What is said of a server that is not reached where others say that it is. */
 class AnnouncedAddressTest {
 
-    private static final String WHY = "nothing listens there";
+    private static final String WHY = "connection refused";
     private static final ReplicationInfo PRIMARY = ReplicationInfo.parse("""
             role:master
             connected_slaves:2
@@ -31,7 +31,7 @@ class AnnouncedAddressTest {
     @Test
     void a_replica_that_its_primary_hears_is_only_out_of_reach() {
         assertThat(problem("172.17.0.3", "redis://10.0.0.1"))
-                .contains("in step with its primary", "replica-announce-ip", "addressTranslation", WHY);
+                .contains("in sync with its primary", "replica-announce-ip", "addressTranslation", WHY);
         assertThat(problem("172.17.0.4", "redis://10.0.0.1")).as("it is frozen").isEqualTo(WHY);
     }
 
@@ -39,7 +39,7 @@ class AnnouncedAddressTest {
     void a_loopback_address_of_servers_elsewhere_leads_nowhere() {
         assertThat(problem("127.0.0.1", "redis-cluster://:x@10.0.0.1:7000"))
                 .startsWith(WHY)
-                .contains("cannot be reached from here", "addressTranslation");
+                .contains("unreachable from this host", "addressTranslation");
         assertThat(problem("127.0.0.1", "redis-cluster://a:1,localhost:7000")).isEqualTo(WHY);
     }
 }

@@ -116,7 +116,7 @@ class ClusterNodesTest {
     void a_line_that_is_none_is_told_as_it_was_seen(String line) {
         assertThatThrownBy(() -> ClusterNodes.parse(line))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContaining("CLUSTER NODES says \"" + line + "\"");
+                .hasMessageContaining("Cannot parse the CLUSTER NODES line \"" + line + "\"");
     }
 
     @Test

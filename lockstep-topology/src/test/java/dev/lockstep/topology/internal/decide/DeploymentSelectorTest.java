@@ -81,7 +81,7 @@ class DeploymentSelectorTest {
         switchesAt(theirs("a"), ours("b"), ours("c"));
 
         assertThat(selector.isSettled()).isTrue();
-        assertThat(warnings).singleElement().asString().startsWith("another deployment answers at [a:1]");
+        assertThat(warnings).singleElement().asString().startsWith("ignoring a different deployment found at [a:1]");
     }
 
     @Test
@@ -91,7 +91,7 @@ class DeploymentSelectorTest {
         nowNanos += SEED_TIMEOUT_NANOS;
         switchesAt(theirs("c"), ours("b"));
 
-        assertThat(warnings).singleElement().asString().contains("at [c:1]", "the first is followed, at [b:1]");
+        assertThat(warnings).singleElement().asString().contains("at [c:1]", "uses the first one, at [b:1]");
     }
 
     private static MemberList node(String host, String... ids) {
@@ -183,7 +183,7 @@ class DeploymentSelectorTest {
         allAnswer = true;
 
         assertThat(switchesAt(theirs("a"), theirs("b"), theirs("c"))).isTrue();
-        assertThat(warnings).singleElement().asString().contains("Following the new deployment");
+        assertThat(warnings).singleElement().asString().contains("Switching to the new deployment");
     }
 
     @Test

@@ -12,28 +12,30 @@ class DiagnosisTest {
 
     @Test
     void a_loopback_address_from_another_machine_leads_nowhere() {
-        assertThat(Diagnosis.unreachablePrimaryAdvice(LOOPBACK, SENTINEL, true))
+        assertThat(Diagnosis.unreachablePrimaryAdvice(LOOPBACK, SENTINEL, true).toString())
                 .contains(
-                        "sentinel 10.77.0.1:26379 names this address",
-                        "cannot be reached from here",
-                        "by an address that clients reach",
+                        "Sentinel 10.77.0.1:26379 reports the loopback address",
+                        "unreachable from other hosts",
+                        "at an address that clients can reach",
                         "addressTranslation=127.0.0.1=10.77.0.1 ")
-                .doesNotContain("try again");
-        assertThat(Diagnosis.unreachablePrimaryAdvice(new NodeAddress("::1", 6379), SENTINEL, false))
+                .doesNotContain("retry");
+        assertThat(Diagnosis.unreachablePrimaryAdvice(new NodeAddress("::1", 6379), SENTINEL, false)
+                        .toString())
                 .contains("addressTranslation=[::1]=10.77.0.1 ");
     }
 
     @Test
     void an_address_that_only_the_sentinel_reaches_may_be_one_of_another_network() {
-        assertThat(Diagnosis.unreachablePrimaryAdvice(new NodeAddress("172.17.0.3", 6379), SENTINEL, true))
-                .contains("try again in some seconds", "sentinel 10.77.0.1:26379 names", "addressTranslation");
+        assertThat(Diagnosis.unreachablePrimaryAdvice(new NodeAddress("172.17.0.3", 6379), SENTINEL, true)
+                        .toString())
+                .contains("retry in a few seconds", "Sentinel 10.77.0.1:26379 reports", "addressTranslation");
     }
 
     @Test
     void a_primary_that_its_sentinel_misses_too_is_dead() {
         NodeAddress local = new NodeAddress("127.0.0.1", 26379);
-        assertThat(Diagnosis.unreachablePrimaryAdvice(LOOPBACK, local, false))
-                .endsWith("try again in some seconds")
+        assertThat(Diagnosis.unreachablePrimaryAdvice(LOOPBACK, local, false).toString())
+                .endsWith("retry in a few seconds")
                 .doesNotContain("addressTranslation");
     }
 }

@@ -34,7 +34,7 @@ class OutageLogPolicyTest {
         look(true, 10, 30.2);
         look(true, 30.2, 30.3);
 
-        assertThat(reported).containsExactly("WARN is away", "INFO has a primary that answers again, after 20.2 s");
+        assertThat(reported).containsExactly("WARN is away", "INFO has a reachable primary again after 20.2 s");
     }
 
     @Test

@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** Which nodes could not follow the next primary, and whether the given commands fix that. */
+/** Which nodes would be unable to replicate from the next primary, and whether the given commands fix that. */
 class ReplicationLoginDecisionTest {
 
     private static final NodeAddress A = new NodeAddress("a", 1);
@@ -131,7 +131,9 @@ class ReplicationLoginDecisionTest {
         assertThat(decision.objections())
                 .hasSize(2)
                 .anySatisfy(why -> assertThat(why)
-                        .contains("c:1 could not follow b:1", "AUTH <password> called without any password"));
+                        .contains(
+                                "c:1 would be unable to replicate from b:1",
+                                "AUTH <password> called without any password"));
         assertThat(decision.viableSuccessors()).isEmpty();
         assertThat(decision.fixCommands()).hasSize(3);
         assertThat(decision.toString()).doesNotContain("secret");
@@ -145,7 +147,7 @@ class ReplicationLoginDecisionTest {
         assertThat(decide(List.of(B), false).objections())
                 .singleElement()
                 .asString()
-                .startsWith("the primary a:1 has no masterauth");
+                .startsWith("primary a:1 has no masterauth");
         assertThat(decide(List.of(B), true).objections())
                 .singleElement()
                 .asString()

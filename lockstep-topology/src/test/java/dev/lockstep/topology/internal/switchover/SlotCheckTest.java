@@ -28,10 +28,10 @@ class SlotCheckTest {
     @Test
     void what_came_and_what_went_unheard_is_named() {
         assertThat(SlotCheck.objection(primary("0-5 9"), replica("0-5")))
-                .isEqualTo("has not heard yet that its primary owns slot 9");
+                .isEqualTo("is still unaware that its primary owns slot 9");
         assertThat(SlotCheck.objection(primary("0-3"), replica("0-5 9")))
-                .isEqualTo("has not heard yet that its primary gave up 3 slots, such as 4");
+                .isEqualTo("is still unaware that its primary no longer owns 3 slots, such as 4");
         assertThat(SlotCheck.objection(primary("7"), replica("")))
-                .isEqualTo("has not heard yet that its primary owns slot 7");
+                .isEqualTo("is still unaware that its primary owns slot 7");
     }
 }

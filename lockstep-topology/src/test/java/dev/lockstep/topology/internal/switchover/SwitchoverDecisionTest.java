@@ -123,8 +123,8 @@ class SwitchoverDecisionTest {
 
     @Test
     void the_target_must_be_a_replica_that_may_be_primary() {
-        refuses(A, "a:1 is the primary of mymaster already");
-        refuses(new NodeAddress("x", 1), "x:1 is not a replica of mymaster", "b:1", "c:1");
+        refuses(A, "a:1 is already the primary of mymaster");
+        refuses(new NodeAddress("x", 1), "x:1 is not a known replica of mymaster", "b:1", "c:1");
         reported.put(C, replica(1000, 0));
         refuses(C, "c:1 has replica-priority 0", "CONFIG SET replica-priority");
     }
@@ -132,17 +132,17 @@ class SwitchoverDecisionTest {
     @Test
     void every_replica_that_a_sentinel_might_choose_must_be_in_step() {
         reported.put(C, replica("h", 1000, "down", 100));
-        refuses(B, "replica c:1 has lost its link");
+        refuses(B, "replica c:1 has lost the link");
         reported.put(C, replica("other", 1000, "up", 100));
-        refuses(null, "replica c:1 is in another history", "other@1000", "h@1000");
+        refuses(null, "replica c:1 has a different replication ID", "other@1000", "h@1000");
         reported.put(A, primary(1000 + ReplicaCheck.MAX_LAG_BYTES));
         reported.put(C, replica(999, 100));
-        refuses(null, "replica c:1 is 16 MiB behind");
+        refuses(null, "replica c:1 has a replication lag of 16 MiB");
         reported.put(C, primary(1000));
-        refuses(null, "replica c:1 says that it is a primary");
+        refuses(null, "replica c:1 reports that it is a primary");
         reported.remove(C);
-        silent.put(C, "c:1 could not be asked INFO: nothing listens there");
-        refuses(B, "replica c:1 does not answer", "nothing listens there", "SENTINEL RESET mymaster");
+        silent.put(C, "cannot run INFO on c:1: connection refused");
+        refuses(B, "replica c:1 is unreachable", "connection refused", "SENTINEL RESET mymaster");
     }
 
     @Test
@@ -150,7 +150,7 @@ class SwitchoverDecisionTest {
         ReplicationInfo byName = ReplicationInfo.parse("role:slave\r\nmaster_host:redis-1\r\nmaster_port:6379\r\n"
                 + "master_link_status:up\r\nmaster_replid:h\r\nslave_repl_offset:1000\r\nslave_priority:100\r\n");
         reported.put(C, byName);
-        refuses(null, "replica c:1 follows redis-1:6379 instead of a:1");
+        refuses(null, "replica c:1 replicates from redis-1:6379 instead of a:1");
         reported.put(A, primary(C, 1));
         assertThat(decide(null).candidates()).containsExactly(B, C);
     }
@@ -158,16 +158,16 @@ class SwitchoverDecisionTest {
     @Test
     void a_replica_that_only_its_neighbours_reach_is_not_called_dead() {
         reported.remove(C);
-        silent.put(C, "c:1 could not be asked INFO: nothing listens there");
+        silent.put(C, "cannot run INFO on c:1: connection refused");
         reported.put(A, primary(C, 1));
         refuses(
                 null,
-                "replica c:1 is in step with its primary, but not reached from here",
-                "nothing listens there",
+                "replica c:1 is in sync with its primary, but unreachable from this host",
+                "connection refused",
                 "addressTranslation=in.c:9=HOST:PORT",
                 "replica-announce-ip");
         reported.put(A, primary(C, 20)); // frozen, or its machine is gone
-        refuses(null, "replica c:1 does not answer", "redis-cli -h s -p 1 SENTINEL RESET mymaster\\; sleep 30");
+        refuses(null, "replica c:1 is unreachable", "redis-cli -h s -p 1 SENTINEL RESET mymaster\\; sleep 30");
     }
 
     @Test
@@ -176,9 +176,9 @@ class SwitchoverDecisionTest {
                 new SentinelState(old.address(), old.id(), A, A, Set.of("master"), 7, false, null, old.replicas()));
         refuses(
                 null,
-                "only 3 of 8 sentinels answer",
-                "5 of them exist no more",
-                "one sentinel after the other, 30 s apart",
+                "only 3 of 8 sentinels are reachable",
+                "5 sentinel IDs are stale",
+                "one sentinel at a time, 30 s apart",
                 "\n  # eval redis-cli -h a -p 1 INFO replication \\| grep -q role:master \\&\\& redis-cli -h s -p 3 SENTINEL RESET mymaster\n");
     }
 
@@ -186,11 +186,15 @@ class SwitchoverDecisionTest {
     void every_sentinel_must_reach_the_new_primary() {
         sentinels.set(2, sentinel(3, A, "master", false, null, seen(B, "slave", 100), seen(C, "s_down", 100)));
         assertThat(decide(B).target()).isEqualTo(B);
-        refuses(C, "sentinel s:3 takes replica c:1 for dead", "auth-pass", "ACL LIST");
-        refuses(null, "sentinel s:3 takes replica c:1 for dead");
+        refuses(C, "sentinel s:3 flags replica c:1 as down", "auth-pass", "ACL LIST");
+        refuses(null, "sentinel s:3 flags replica c:1 as down");
         sentinels.replaceAll(old -> sentinel(
                 old.address().port(), A, "master", false, null, seen(B, "slave", 100), seen(C, "s_down", 100)));
-        refuses(C, "no sentinel can do it now", "sentinel s:1 takes replica c:1 for dead", "ACL LIST");
+        refuses(
+                C,
+                "no sentinel can currently perform the failover",
+                "sentinel s:1 flags replica c:1 as down",
+                "ACL LIST");
     }
 
     @Test
@@ -219,15 +223,15 @@ class SwitchoverDecisionTest {
         SentinelState last = sentinels.remove(2);
         assertThat(decide(null).candidates()).hasSize(2);
         SentinelState second = sentinels.remove(1);
-        silent.put(second.address(), "sentinel s:2 did not answer SENTINEL MASTER within 1000 ms");
-        refuses(null, "only 1 of 3 sentinels answer", "s:2 did not answer");
+        silent.put(second.address(), "sentinel s:2 did not respond to SENTINEL MASTER within 1000 ms");
+        refuses(null, "only 1 of 3 sentinels is reachable", "s:2 did not respond");
         sentinels.addAll(List.of(second, sentinel(3, B, "master")));
-        refuses(null, "sentinel s:3 names b:1", "a:1 is");
+        refuses(null, "sentinel s:3 reports b:1", "instead of a:1");
         sentinels.set(2, sentinel(3, A, "master,failover_in_progress"));
-        refuses(null, "sentinel s:3 says of the primary: failover_in_progress, master");
+        refuses(null, "sentinel s:3 reports these flags for the primary: failover_in_progress, master");
         sentinels.set(2, last);
         reported.put(A, replica(1000, 100));
-        refuses(null, "the primary a:1 says that it is a replica");
+        refuses(null, "the primary a:1 reports that it is a replica");
     }
 
     @Test
@@ -238,7 +242,7 @@ class SwitchoverDecisionTest {
                 1, sentinel(2, A, "master", false, "NOQUORUM 1 usable", seen(B, "slave", 100), seen(C, "slave", 100)));
         sentinels.set(2, sentinel(3, A, "master", false, null, seen(B, "slave", 100), seen(C, "s_down", 100)));
         assertThat(decide(B).sentinel()).isEqualTo(new NodeAddress("s", 3));
-        refuses(C, "s:1 is in TILT mode", "NOQUORUM 1 usable", "s:3 does not see c:1 well");
+        refuses(C, "s:1 is in TILT mode", "NOQUORUM 1 usable", "s:3 does not report c:1 as healthy");
     }
 
     @Test

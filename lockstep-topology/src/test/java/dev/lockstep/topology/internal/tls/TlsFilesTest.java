@@ -69,7 +69,7 @@ class TlsFilesTest {
         ssl(parse("keyFile=" + ec.keyStore() + "&keyPasswordFile=" + secret)).build();
 
         assertThatThrownBy(() -> parse("keyFile=" + ec.keyStore() + "&keyPassword=x&keyPasswordFile=" + secret))
-                .hasMessageContaining("both keyPassword and keyPasswordFile");
+                .hasMessageContaining("keyPassword and keyPasswordFile are mutually exclusive");
     }
 
     @Test
@@ -89,24 +89,26 @@ class TlsFilesTest {
                 "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-256-CBC,00\n\nMIIE\n"
                         + "-----END RSA PRIVATE KEY-----\n");
 
-        refused("caFile=" + words, "caFile " + words + " has no certificate", "BEGIN CERTIFICATE");
-        refused("caFile=" + ec.pkcs8(), "caFile " + ec.pkcs8() + " has no certificate");
+        refused("caFile=" + words, "caFile " + words + " contains no readable certificate", "BEGIN CERTIFICATE");
+        refused("caFile=" + ec.pkcs8(), "caFile " + ec.pkcs8() + " contains no readable certificate");
         refused("caFile=" + dir.resolve("none"), "caFile " + dir.resolve("none") + " cannot be read");
-        refused("certFile=" + words + "&keyFile=" + ec.pkcs8(), "certFile " + words + " has no certificate");
-        refused("certFile=" + ec.certificate() + "&keyFile=" + words, "keyFile " + words, "it is not PEM");
+        refused(
+                "certFile=" + words + "&keyFile=" + ec.pkcs8(),
+                "certFile " + words + " contains no readable certificate");
+        refused("certFile=" + ec.certificate() + "&keyFile=" + words, "keyFile " + words, "not in PEM format");
         refused("keyFile=" + words, "keyFile " + words, "neither PEM nor a key store");
-        refused("certFile=" + ec.certificate() + "&keyFile=" + cut, "keyFile " + cut, "is damaged");
+        refused("certFile=" + ec.certificate() + "&keyFile=" + cut, "keyFile " + cut, "corrupt");
         refused("certFile=" + ec.certificate() + "&keyFile=" + older, "keyFile " + older, "openssl pkcs8 -topk8");
-        refused("certFile=" + ec.pkcs8() + "&keyFile=" + ec.certificate(), "are certFile and keyFile exchanged?");
-        refused("certFile=" + ec.certificate() + "&keyFile=" + rsa.pkcs8(), "not the key of the first certificate");
-        refused("keyFile=" + ec.pkcs8(), "name its file with certFile");
-        refused("certFile=" + ec.certificate(), "only certFile is given");
-        refused("keyFile=" + ec.keyStore(), "give the password with keyPassword");
-        refused("keyPassword=wr0ng&keyFile=" + ec.keyStore(), "does not open it");
-        refused("certFile=" + ec.certificate() + "&keyFile=" + ec.encrypted(), "is encrypted; give its password");
+        refused("certFile=" + ec.pkcs8() + "&keyFile=" + ec.certificate(), "certFile and keyFile are swapped");
+        refused("certFile=" + ec.certificate() + "&keyFile=" + rsa.pkcs8(), "does not match the first certificate");
+        refused("keyFile=" + ec.pkcs8(), "specify the certificate with certFile");
+        refused("certFile=" + ec.certificate(), "only certFile is set");
+        refused("keyFile=" + ec.keyStore(), "specify the password with keyPassword");
+        refused("keyPassword=wr0ng&keyFile=" + ec.keyStore(), "keyPasswordFile is wrong");
+        refused("certFile=" + ec.certificate() + "&keyFile=" + ec.encrypted(), "is encrypted; specify its password");
         refused(
                 "certFile=" + ec.certificate() + "&keyPassword=wr0ng&keyFile=" + ec.encrypted(),
-                "does not open its private key");
+                "cannot decrypt the private key");
     }
 
     private static void refused(String options, String... texts) {
